@@ -44,6 +44,11 @@ public:
             done({});
         });
     }
+    static bool has_reserve() { return false; }
+    void put_drawing(std::vector<lockstep::content::named_chunk> more,
+                     lockstep::unique_function<void(lockstep::storage_error)> done) {
+        put(std::move(more), std::move(done));
+    }
     located locate(std::span<const lockstep::content_hash> hashes) const {
         located out;
         for (const auto& hash : hashes) {

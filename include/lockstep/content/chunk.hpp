@@ -5,6 +5,7 @@
 #include <lockstep/base/sha256.hpp>
 
 #include <cstdint>
+#include <vector>
 
 namespace lockstep::content {
 
@@ -21,6 +22,15 @@ struct named_chunk {
     content_hash hash;
     shared_bytes bytes;
 };
+
+/// `Chunk` is chunk_ref or named_chunk.
+template <class Chunk>
+std::vector<content_hash> hashes_of(const std::vector<Chunk>& chunks) {
+    std::vector<content_hash> hashes;
+    hashes.reserve(chunks.size());
+    for (const Chunk& chunk : chunks) hashes.push_back(chunk.hash);
+    return hashes;
+}
 
 /// The largest chunk that any node accepts.
 inline constexpr std::uint32_t chunk_bytes_max = 256 << 10;

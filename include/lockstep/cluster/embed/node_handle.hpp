@@ -130,12 +130,7 @@ public:
     /// The invited node takes the place of the member `replaces`, once it has caught up.
     template <class Token>
     auto async_invite(node_id replaces, within time, Token&& token) {
-        return this->template on_node_within<void(error_code, std::string), std::string>(
-            time,
-            [replaces](node_host& host, Node& node, const call_ptr<std::string>& c) {
-                host.invite(node, replaces, newcomer_role::member, c);
-            },
-            std::forward<Token>(token));
+        return invite(time, replaces, newcomer_role::member, std::forward<Token>(token));
     }
     template <class Token>
     auto async_invite(node_id replaces, Token&& token) {
@@ -144,12 +139,7 @@ public:
     /// Only a shared_folder invites readers and witnesses. A `learner` gets no vote until it is promoted.
     template <std::same_as<newcomer_role> Role, class Token>
     auto async_invite(Role role, within time, Token&& token) {
-        return this->template on_node_within<void(error_code, std::string), std::string>(
-            time,
-            [role](node_host& host, Node& node, const call_ptr<std::string>& c) {
-                host.invite(node, no_node, role, c);
-            },
-            std::forward<Token>(token));
+        return invite(time, no_node, role, std::forward<Token>(token));
     }
     template <std::same_as<newcomer_role> Role, class Token>
     auto async_invite(Role role, Token&& token) {
@@ -163,6 +153,15 @@ protected:
     ~node_handle() = default;
 
 private:
+    template <class Token>
+    auto invite(within time, node_id replaces, newcomer_role role, Token&& token) {
+        auto begin = [replaces, role](node_host& host, Node& node, const call_ptr<std::string>& c) {
+            host.invite(node, replaces, role, c);
+        };
+        return this->template on_node_within<void(error_code, std::string), std::string>(time, std::move(begin),
+                                                                                         std::forward<Token>(token));
+    }
+
     template <class Token>
     auto change(within time, member_change wanted, Token&& token) {
         return this->template on_node_within<void(error_code)>(

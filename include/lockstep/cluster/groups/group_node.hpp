@@ -87,8 +87,7 @@ public:
     ~group_node() { stop(); }
 
     /// For calls. Start and stop it only through the functions below.
-    machine_node<P, TakesStores>& node() noexcept { return node_; }
-    const machine_node<P, TakesStores>& node() const noexcept { return node_; }
+    auto& node(this auto& self) noexcept { return self.node_; }
     typename P::runtime& rt() noexcept { return rt_; }
     error_code failure() const noexcept { return has_thrown_ ? errc::other : node_.failure(); }
 

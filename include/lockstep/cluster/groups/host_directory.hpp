@@ -157,10 +157,7 @@ private:
         return {};
     }
     result<> write_host_file(directory& home) const {
-        byte_buffer bytes;
-        append_le(bytes, host_format);
-        append_le(bytes, host_.value);
-        return storage::replace_file_durably(fs_, home, host_file_name, byte_view(bytes));
+        return storage::replace_file_durably(fs_, home, host_file_name, bytes_le(host_format, host_.value));
     }
 
     /// Ignores all names but `prefix` and a number, such as a user's copy "7.old".

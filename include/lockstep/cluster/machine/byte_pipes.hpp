@@ -55,13 +55,13 @@ public:
     void write(byte_view bytes) {
         for (check_stop(); bytes.size() > piece_bytes_ - held_.size(); check_stop()) {
             const std::size_t room = piece_bytes_ - held_.size();
-            append(bytes.first(room));
+            held_.append_range(bytes.first(room));
             bytes = bytes.subspan(room);
             spill_(held_);
             spilled_ += held_.size();
             held_.clear();
         }
-        append(bytes);
+        held_.append_range(bytes);
     }
     /// The number of bytes written so far.
     std::uint64_t size() const noexcept { return spilled_ + held_.size(); }
@@ -72,8 +72,6 @@ public:
     void set_unifies_nans(bool unifies) noexcept { unifies_nans_ = unifies; }
 
 private:
-    void append(byte_view bytes) { held_.append_range(bytes); }
-
     std::size_t piece_bytes_ = std::numeric_limits<std::size_t>::max();
     unique_function<void(byte_view)> spill_;
     byte_buffer held_;

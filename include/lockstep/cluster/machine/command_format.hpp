@@ -47,11 +47,7 @@ inline result<machine_command> decode_machine_command(const shared_bytes& payloa
 }
 
 /// The payload with which a node opens its session: the version of its machine.
-inline shared_bytes encode_opening(std::uint32_t version) {
-    byte_buffer bytes;
-    append_le(bytes, version);
-    return shared_bytes(std::move(bytes));
-}
+inline shared_bytes encode_opening(std::uint32_t version) { return shared_bytes::copy_of(bytes_le(version)); }
 /// 0 if the payload has none.
 inline std::uint32_t decode_opening(const shared_bytes& payload) {
     return byte_reader(payload.view()).number<std::uint32_t>();

@@ -186,12 +186,9 @@ private:
     }
 
     void read(const std::vector<content::chunk_ref>& chunks, machine_snapshot snapshot, loaded_handler done) {
-        std::vector<content_hash> names;
+        const std::vector<content_hash> names = content::hashes_of(chunks);
         std::uint64_t bytes = 0;
-        for (const content::chunk_ref& chunk : chunks) {
-            names.push_back(chunk.hash);
-            bytes += chunk.bytes;
-        }
+        for (const content::chunk_ref& chunk : chunks) bytes += chunk.bytes;
         snapshot.loaded = state_.fresh_state();
         unique_function<storage_error(machine_state&, byte_source&)> unpacking;
         if constexpr (TakesStores)

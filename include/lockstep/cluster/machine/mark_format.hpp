@@ -24,10 +24,7 @@ inline void append_shapes(byte_buffer& to, const command_shapes& shapes) {
     for (const auto& [version, shape] : shapes) {
         append_le(to, version);
         append_le(to, static_cast<std::uint32_t>(shape.size()));
-        for (const auto& [place, fields] : shape) {
-            append_le(to, place);
-            append_le(to, fields);
-        }
+        for (const auto& [place, fields] : shape) append_bytes(to, bytes_le(place, fields));
     }
 }
 inline command_shapes read_shapes(byte_reader& from) {

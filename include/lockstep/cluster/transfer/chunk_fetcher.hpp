@@ -144,8 +144,7 @@ public:
         complete_.clear();
         for (const auto& [ticket, w] : wishes_) {
             if (w.manifest) manifests.push_back(*w.manifest);
-            else
-                for (const auto& ref : w.list->refs) chunks.push_back(ref.hash);
+            else chunks.append_range(content::hashes_of(w.list->refs));
         }
     }
 
@@ -310,8 +309,8 @@ private:
         if (!w.may_be_gone) return member_.members().data_peers().empty() || plan_.is_absent(w.awaited.begin()->first);
         const bool all_answer =
             std::ranges::includes(plan_.peers(), member_.members().data_peers()) && !plan_.has_silent_peer();
-        return all_answer && std::all_of(w.awaited.begin(), w.awaited.end(),
-                                         [this](const auto& chunk) { return plan_.is_absent(chunk.first); });
+        const auto is_absent = [this](const auto& chunk) { return plan_.is_absent(chunk.first); };
+        return all_answer && std::ranges::all_of(w.awaited, is_absent);
     }
 
     void let_pass(const std::map<id, log_position>& fetches) {
@@ -386,8 +385,7 @@ private:
         std::size_t bytes = 0;
         for (const auto& chunk : chunks) bytes += chunk.bytes.size();
         unstored_bytes_ += bytes;
-        std::vector<content_hash> names;
-        for (const auto& chunk : chunks) names.push_back(chunk.hash);
+        std::vector<content_hash> names = content::hashes_of(chunks);
         auto wanted = [this, bytes, names] {
             if (std::ranges::any_of(names, [this](const auto& name) { return awaiting_.contains(name); })) return true;
             unstored_bytes_ -= bytes;

@@ -81,12 +81,7 @@ private:
         unique_function<bool()> may_draw;
     };
 
-    static constexpr bool knows_reserve = requires(const Store& s) { s.has_reserve(); };
-
-    bool draws(stored& what) const {
-        if constexpr (knows_reserve) return store_.has_reserve() && what.may_draw && what.may_draw();
-        else return false;
-    }
+    bool draws(stored& what) const { return store_.has_reserve() && what.may_draw && what.may_draw(); }
 
     void put(stored what) {
         auto waiting = std::make_shared<stored>(std::move(what));
@@ -99,9 +94,8 @@ private:
             if (full_) try_for_room();
             waiting->done();
         });
-        if constexpr (knows_reserve)
-            if (draws(*waiting)) return store_.put_drawing(waiting->chunks, std::move(ended));
-        store_.put(waiting->chunks, std::move(ended));
+        if (draws(*waiting)) store_.put_drawing(waiting->chunks, std::move(ended));
+        else store_.put(waiting->chunks, std::move(ended));
     }
 
     void no_room_for(stored what, error_code why) {

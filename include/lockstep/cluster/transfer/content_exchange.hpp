@@ -88,9 +88,7 @@ public:
     void store(
         std::vector<content::named_chunk> chunks, unique_function<void()> done,
         unique_function<bool()> wanted = [] { return true; }) {
-        std::vector<content_hash> names;
-        for (const auto& chunk : chunks) names.push_back(chunk.hash);
-        auto stored = [this, names = std::move(names), then = std::move(done)] {
+        auto stored = [this, names = content::hashes_of(chunks), then = std::move(done)] {
             fetcher_.stored(names);
             then();
         };

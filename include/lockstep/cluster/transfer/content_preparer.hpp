@@ -324,8 +324,7 @@ private:
     }
     bool are_enough(std::set<node_id> ready) const {
         ready.insert(member_.id());
-        if (member_.relies_on_witness())
-            for (const node_id witness : member_.members().peers_of(member_kind::witness)) ready.insert(witness);
+        if (member_.relies_on_witness()) ready.insert_range(member_.members().peers_of(member_kind::witness));
         return member_.members().is_quorum(ready);
     }
 

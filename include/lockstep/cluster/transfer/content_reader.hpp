@@ -95,7 +95,7 @@ public:
     void read_whole(const content_hash& manifest, unique_function<void(std::optional<shared_bytes>)> done) {
         list(manifest, [this, done = std::move(done)](std::optional<std::vector<content::chunk_ref>> chunks) mutable {
             if (!chunks) return done(std::nullopt);
-            read(hashes_of(*chunks), [done = std::move(done)](const std::vector<std::optional<shared_bytes>>& parts) {
+            read(content::hashes_of(*chunks), [done = std::move(done)](const auto& parts) {
                 byte_buffer whole;
                 for (const auto& part : parts) {
                     if (!part) return done(std::nullopt);
@@ -110,7 +110,7 @@ public:
     /// Errors: not_found if a piece cannot be read now, corrupt if a piece cannot be decoded.
     void read_pieces(const std::vector<content::chunk_ref>& pieces,
                      unique_function<void(result<std::vector<content::chunk_ref>>)> done) {
-        read(hashes_of(pieces), [done = std::move(done)](std::vector<std::optional<shared_bytes>> read) {
+        read(content::hashes_of(pieces), [done = std::move(done)](std::vector<std::optional<shared_bytes>> read) {
             std::vector<content::chunk_ref> all;
             for (const auto& bytes : read) {
                 const auto refs = bytes ? content::decode_piece(bytes->view())
@@ -127,12 +127,6 @@ private:
         std::vector<std::size_t> damaged;
         error_code shortage;
     };
-
-    static std::vector<content_hash> hashes_of(const std::vector<content::chunk_ref>& chunks) {
-        std::vector<content_hash> hashes;
-        for (const auto& chunk : chunks) hashes.push_back(chunk.hash);
-        return hashes;
-    }
 
     std::shared_ptr<content::file_reads> locate_in_files(std::vector<content_hash> hashes) {
         const auto is_packed = [this](const content_hash& chunk) { return store_.holds(chunk); };

@@ -8,6 +8,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -74,11 +75,9 @@ private:
             if (is_reported_elsewhere(peer)) problems_.prolong(node_text(peer.node), now);
             else problems_.see_unreachable(node_text(peer.node), peer.address, why, now);
         }
-        problems_.forget_removed_peers([&peers](const std::string& name) {
-            for (const peer_address& peer : peers)
-                if (node_text(peer.node) == name) return true;
-            return false;
-        });
+        const auto name_of = [](const peer_address& peer) { return node_text(peer.node); };
+        problems_.forget_removed_peers(
+            [&](const std::string& name) { return std::ranges::contains(peers, name, name_of); });
         return unreachable;
     }
     bool is_reported_elsewhere(const peer_address& peer) const {

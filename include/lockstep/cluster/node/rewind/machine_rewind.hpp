@@ -76,7 +76,7 @@ public:
         is_due_ = true;
         log_base_ = stored.log_base;
         write_ = std::move(write);
-        for (const auto& [founder, disk] : with.identity.founding->members) founders_.insert(founder);
+        founders_ = with.identity.founding->ids();
         with.see_logged = [this](log_index, const shared_bytes&) { has_commands_ = true; };
         with.may_leave = [this](const former_cluster& former, unique_function<void(start_result)> answer) {
             may_leave_ = std::move(answer);

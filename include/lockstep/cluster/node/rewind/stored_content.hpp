@@ -89,10 +89,7 @@ private:
     }
 
     storage::located_chunks locate(const std::vector<content::chunk_ref>& refs) const {
-        std::vector<content_hash> names;
-        names.reserve(refs.size());
-        for (const content::chunk_ref& ref : refs) names.push_back(ref.hash);
-        return {state_, catalog_.peek(names)};
+        return {state_, catalog_.peek(content::hashes_of(refs))};
     }
 
     FileSystem& fs_;

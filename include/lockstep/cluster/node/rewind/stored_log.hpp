@@ -46,8 +46,7 @@ private:
             return {why.code, std::move(why.text)};
         if (has_item(*items, store_directory_name))
             return {errc::unsupported, path_ + " belongs to a machine on disk, not to one in memory"};
-        if (identity->founding)
-            for (const auto& [founder, disk] : identity->founding->members) founders_.insert(founder);
+        if (identity->founding) founders_ = identity->founding->ids();
         return {};
     }
 

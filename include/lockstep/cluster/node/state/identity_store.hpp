@@ -211,9 +211,7 @@ protected:
     bool is_copy_ = false;  ///< such as a restored backup
 
 private:
-    bool is_founder() const {
-        return identity_.founding && founding_configuration(*identity_.founding).members.contains(identity_.node);
-    }
+    bool is_founder() const { return identity_.founding && identity_.founding->ids().contains(identity_.node); }
     error_code why_missing(std::string_view name) const {
         return home_ ? fs_.status_at(home(), name).error() : make_error_code(errc::not_found);
     }
