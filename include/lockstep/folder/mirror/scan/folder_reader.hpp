@@ -188,7 +188,7 @@ public:
     }
     /// The oldest barrier generation that waits for more than the queued scans.
     std::optional<std::uint64_t> oldest_generation() const {
-        return detail::older_generation(absent_.oldest_generation(), accounts_.oldest_generation());
+        return older_generation(absent_.oldest_generation(), accounts_.oldest_generation());
     }
 
     const detail::absent_entries<Context>& absent() const noexcept { return absent_; }
