@@ -87,8 +87,7 @@ embed_probe_scenarios(${probe_source} ${scenarios})
 add_library(lockstep_sim_program STATIC ${sources} ${version_source} ${view_source} ${probe_source})
 # The commands are compiled together, because headers take most of the time.
 set_target_properties(lockstep_sim_program PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-set_source_files_properties(commands/explore.cpp ${version_source} ${view_source} ${probe_source}
-    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(${version_source} ${view_source} ${probe_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_dependencies(lockstep_sim_program lockstep_sim_version)
 target_link_libraries(lockstep_sim_program
     PUBLIC lockstep_sim_nodes PRIVATE lockstep_json CLI11::CLI11 range-v3::range-v3 lockstep_warnings lockstep_quick_build)
