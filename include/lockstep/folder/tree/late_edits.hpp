@@ -1,5 +1,5 @@
-// A "late edit" is one that a node has made in a closed place, and that reaches the log after another node has opened
-// that place: by a wider mode, or by a move. Neither user has meant to publish it, so it must stay private. Pure.
+// A "late edit" is one that a node has made in a closed directory, and that reaches the log after another node has opened
+// that directory, or moved the file out of it. Neither user has meant to publish it, so it must stay private. Pure.
 #pragma once
 
 #include <lockstep/folder/tree/apply.hpp>
@@ -7,27 +7,16 @@
 #include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
-#include <cstdint>
-#include <vector>
+#include <string>
 
 namespace lockstep::folder::detail {
-
-/// A file keeps people out by its read bits, as a directory does by its search bits.
-inline parent_mode as_directory(std::uint32_t file_mode) { return {(file_mode & 0044) >> 2}; }
-
-/// The directories that the command's author has above the entry, and for a file's content the file itself.
-inline parent_modes authors_way(const command& c) {
-    parent_modes way = c.parent_modes;
-    if (c.what != operation::move) way.push_back(as_directory(c.mode));
-    return way;
-}
 
 inline bool is_closed(const parent_mode& step) { return (step.mode & 0011) != 0011; }
 
 /// Whether the command puts a content, or moves an entry, where its author keeps somebody from reaching it.
 inline bool is_in_closed_place(const command& c) {
     const bool has_content = has_place(c.what) && c.type == entry_type::file && c.size != 0;
-    return (has_content || c.what == operation::move) && std::ranges::any_of(authors_way(c), is_closed);
+    return (has_content || c.what == operation::move) && std::ranges::any_of(c.parent_modes, is_closed);
 }
 
 /// Whether more people can reach `placed` in `after` than at the place that the command's author saw. A new owner
@@ -35,9 +24,10 @@ inline bool is_in_closed_place(const command& c) {
 inline bool is_more_open(const command& c, const entry& placed, const tree& after) {
     const std::string path = *after.path_of(placed.id);
     parent_modes way = modes_above(after, placed.where.parent, path);
-    if (c.what != operation::move) way.push_back(as_directory(placed.mode));
+    // A file keeps people out by its read bits, as a directory does by its search bits.
+    if (c.what != operation::move) way.emplace_back((placed.mode & 0044) >> 2);
     const bool is_elsewhere = split_last(path).first != split_last(c.path).first;
-    return std::ranges::any_of(authors_way(c), [&](const parent_mode& seen) {
+    return std::ranges::any_of(c.parent_modes, [&](const parent_mode& seen) {
         const auto is_as_closed = [&](const parent_mode& step) {
             const bool changes_hands = is_elsewhere && (step.metadata->differences(*seen.metadata) & owner_part) != 0;
             return (step.mode & ~seen.mode & 0011) == 0 && !changes_hands;

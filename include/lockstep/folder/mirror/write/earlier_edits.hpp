@@ -20,9 +20,11 @@ public:
         : committed_(committed), tracker_(tracker), behind_(behind), scope_(scope) {}
 
     /// Call for each entry that the command at `index` has changed, or that differs after a start or a snapshot.
-    void changed(entry_id id, log_index index) {
+    void changed(entry_id id, log_index index, node_id author) {
         const folder::entry* const e = committed_.find(id);
-        if (e && is_closed_late(*e)) until_ = std::max(until_, index);
+        // This disk may have a late edit of its own with a wider mode, or under the original's name.
+        const bool may_be_late = e && author == tracker_.session().node && (e->mode & 0077) == 0;
+        if (may_be_late) until_ = std::max(until_, index);
         if (!e || e->type != folder::entry_type::directory) return;
         // A new directory opens nothing, unless this disk is going to reuse the one that has its name.
         if (e->content_version != index || local_.contains(id) || local_.child(e->where.parent, e->where.name))
@@ -40,13 +42,6 @@ public:
 
 private:
     static constexpr std::size_t short_backlog_max = 256;
-
-    /// Whether this disk has the file's content with a wider mode, as the author of a late edit has.
-    bool is_closed_late(const folder::entry& e) const {
-        const bool is_private = e.type == folder::entry_type::file && (e.mode & 0077) == 0;
-        const known_record here = is_private ? local_.find(e.id) : std::nullopt;
-        return here && here->hash == e.hash && (here->mode & 0077) != 0;
-    }
 
     bool has_outdated(entry_id directory) const {
         return std::ranges::any_of(local_.children(directory), [&](entry_id id) {

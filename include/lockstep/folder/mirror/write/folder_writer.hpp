@@ -70,7 +70,7 @@ public:
         backlog_.weigh(id, author == tracker_.session().node ? 0 : bytes_lacking(id));
         if (turns_.withdraws(id)) backlog_.move_back(id, index);
         departures_.add(id, index, context_.now());
-        earlier_.changed(id, index);
+        earlier_.changed(id, index, author);
     }
     /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
     sync::publications& publications() noexcept { return publications_; }
