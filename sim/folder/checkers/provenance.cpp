@@ -5,6 +5,7 @@
 #include <sim/folder/checkers/overlapping_faults.hpp>
 
 #include <lockstep/folder/tree/conflict_original.hpp>
+#include <lockstep/folder/tree/late_edits.hpp>
 #include <lockstep/folder/tree/move_order.hpp>
 
 #include <algorithm>
@@ -210,7 +211,19 @@ private:
         const folder::entry* const now = after_.find(command_.entry);
         const auto of_file = now && !is_directory() ? std::optional(edit_history::key(now->hash)) : std::nullopt;
         if (!has_mode || claim(aspect::mode, command_.mode, of_file)) return {};
-        return repeats_mode() || narrows_first() ? "" : "a change of the mode";
+        return repeats_mode() || narrows_first() || keeps_private() ? "" : "a change of the mode";
+    }
+    /// A save loses the rights of group and others if its place is no longer as its author saw it. So does the winner of
+    /// a conflict in a closed directory, at the command of the loser.
+    bool keeps_private() const {
+        const folder::entry* const old = before_.find(command_.entry);
+        if (!old || is_directory() || (command_.mode & 0077) != 0) return false;
+        if (command_.what == folder::operation::set_attributes)
+            return command_.mode == (old->mode & 0700) && !command_.sets_mtime &&
+                   !folder::detail::closed_directories(before_, old->where.parent).empty();
+        const std::string path = *before_.path_of(old->id);
+        return std::ranges::any_of(command_.parent_modes, folder::detail::is_closed) &&
+               command_.parent_modes != folder::detail::modes_above(before_, old->where.parent, path);
     }
     /// Of a directory's new mode, the part that shuts people out may come first. The credit stays for the rest.
     bool narrows_first() const {

@@ -13,6 +13,7 @@
 //   tell them from new files when they appear again.
 // - A snapshot does not tell a node whether its move came before or after the file's removal. The file may then return.
 // - A removal is committed before the next barrier on its node passes, or never.
+// - A save that crosses the opening of its directory may lose the rights of group and others.
 // - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
 // - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
 //   unless its user moves one file over another.
