@@ -171,7 +171,9 @@ void kept_secrets::visit(const folder::tree& after, entry_id directory, bool is_
         const std::uint64_t content = edit_history::key(e.hash);
         committed_.insert(content);
         if (!is_open || (e.mode & others_read) == 0 || !published_.insert(content).second) return;
-        if (!by || (e.hash != brought && !(is_only_by(*by, after, e.id) && is_only_by(*by, tree_, e.id)))) return;
+        // A file with an owner or an ACL may be narrower on its author's disk only because an account is missing there.
+        const bool is_brought = e.hash == brought && !e.metadata->owner && !e.metadata->acls;
+        if (!by || !(is_brought || (is_only_by(*by, after, e.id) && is_only_by(*by, tree_, e.id)))) return;
         world_.judged(checker_id::kept_secrets);
         if (disks_.at(by->first)->has_published(content)) return;
         const std::string kind = "is committed as public with a content that its author has never shown";
