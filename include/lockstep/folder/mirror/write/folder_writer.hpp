@@ -84,8 +84,8 @@ public:
     /// The entry cannot leave the backlog while such saves go on, but no barrier needs to wait for it.
     void proposed(const sync::undecided& proposal) {
         const folder::command& edit = proposal.command;
-        if (edit.what == folder::operation::move && edit.type == folder::entry_type::directory)
-            last_directory_move_ = edit.sequence;
+        const bool is_changed = edit.what == folder::operation::move || edit.what == folder::operation::set_attributes;
+        if (is_changed && edit.type == folder::entry_type::directory) last_directory_edit_ = edit.sequence;
         if (edit.what != folder::operation::write || !proposal.staged.empty() || proposal.saved_file != root_entry)
             return;
         const folder::entry* const now = committed_.find(edit.entry);
@@ -93,11 +93,12 @@ public:
             now->metadata == edit.metadata)
             backlog_.reached(edit.entry, context_.committed_index);
     }
-    /// All files below a directory are deferred while its move is delayed or undecided. If they are many, only the timer
-    /// retries them: planning them again after each commit would take quadratic time.
+    /// All files below a directory are deferred while its move or its new rights are delayed or undecided. If they are
+    /// many, only the timer retries them: planning them again after each commit would take quadratic time.
     void plan_deferred() {
-        const bool moves = !tracker_.delayed().empty() || tracker_.proposals().contains(last_directory_move_);
-        if (!moves || backlog_.deferred() <= options_.batch_actions_max) backlog_.ready_all();
+        const bool is_delayed = !tracker_.delayed().empty() || tracker_.openings() != 0;
+        const bool waits = is_delayed || tracker_.proposals().contains(last_directory_edit_);
+        if (!waits || backlog_.deferred() <= options_.batch_actions_max) backlog_.ready_all();
     }
     /// Call when a scan of the path, or the read of a large file there, has ended.
     void was_read(const std::string& path) {
@@ -637,7 +638,7 @@ private:
     static constexpr duration publication_wait_max = std::chrono::seconds(10);
 
     sync::backlog backlog_;
-    std::uint64_t last_directory_move_ = 0;  ///< the sequence number of its proposal
+    std::uint64_t last_directory_edit_ = 0;  ///< the sequence number of its proposal
     detail::write_turns<Context> turns_{context_, backlog_};
     sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets,
                                      context_.node.whole_tree != nullptr};
