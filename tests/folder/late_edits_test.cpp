@@ -72,10 +72,10 @@ TEST_CASE("a save stays private if another node has opened its place") {
     CHECK(t.mode_after(t.save("private/case/report")) == 0600);
 }
 
-TEST_CASE("a new file stays private if another node has opened its directory") {
+TEST_CASE("a new file stays within its group if another node has opened the group's directory") {
     crossing t;
     t.chmod("team", 0755);
-    CHECK(t.mode_after(t.save("team/salaries")) == 0600);
+    CHECK(t.mode_after(t.save("team/salaries")) == 0640);
 }
 
 TEST_CASE("a save keeps its mode if it publishes nothing") {

@@ -105,6 +105,12 @@ def save_twice(top: Path, size: int) -> None:
     save_again(top, size)
 
 
+def save_and_chmod(top: Path, size: int) -> None:
+    save_again(top, size)
+    time.sleep(0.1)
+    (top / "private/case/report").chmod(0o755)
+
+
 def add_file(top: Path, size: int) -> None:
     write(top / "private/case/more", size, SECRET + b" Ann")
 
@@ -113,7 +119,7 @@ def add_file(top: Path, size: int) -> None:
 CROSSINGS = [(opening, save)
              for opening in (redact_and_move, redact_and_move_directory, redact_and_open_directory,
                              remove_and_open_directory)
-             for save in (save_again, save_twice, add_file)]
+             for save in (save_again, save_twice, save_and_chmod, add_file)]
 
 STORIES = (redact_and_move, redact_and_move_directory, redact_and_open_directory, redact_and_open_file,
            remove_and_open_directory, make_directory_anew, take_out_and_move_directory, close_inner_and_open_outer,

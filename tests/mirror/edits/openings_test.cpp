@@ -31,6 +31,12 @@ struct with_secret : tracked {
         f.entry = local(path).id;
         tracker.find(f, generation);
     }
+    void sets_mode_of_file(const std::string& path, std::uint32_t mode) {
+        sync::finding f = about(kind::changed, path, local(path).disk);
+        f.entry = local(path).id;
+        f.disk.mode = mode;
+        tracker.find(f, generation);
+    }
     void cannot_read(const std::string& path, std::uint64_t size) {
         sync::finding f = about(kind::unreadable, path, local(path).disk);
         f.entry = local(path).id;
@@ -189,6 +195,26 @@ TEST_CASE("a directory's wider mode does not publish the version that has beaten
     t.sets_mode("private", 0755);
     t.decide();
     CHECK(t.log.at("private").mode == 0755);
+}
+
+TEST_CASE("a file's wider mode goes to the redaction, and not to the version that has beaten it") {
+    with_secret t;
+    t.log.add(t.other.write(t.log.committed, t.log.at("public/notes/draft"), "a secret"));
+    t.changes("public/notes/draft", 22, "redacted");
+    REQUIRE(t.decide() == std::vector{folder::outcome_kind::conflict_copy});
+    const std::string copy = "public/notes/" + folder::conflict_name("draft", t.tracker.session().node, t.log.last, 0);
+    t.sets_mode_of_file("public/notes/draft", 0666);
+    t.decide();
+    CHECK(t.log.at("public/notes/draft").mode == 0640);
+    CHECK(t.log.at(copy).mode == 0666);
+}
+
+TEST_CASE("a chmod in a closed directory does not undo the narrower mode of a late edit") {
+    with_secret t;
+    t.log.add(t.other.set_attributes(t.log.committed, t.log.at("private/case/report"), 0600, 0));
+    t.sets_mode_of_file("private/case/report", 0755);
+    t.decide();
+    CHECK(t.log.at("private/case/report").mode == 0700);
 }
 
 TEST_CASE("of a mode that lets some in and shuts others out, the second part does not wait") {

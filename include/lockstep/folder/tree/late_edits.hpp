@@ -7,11 +7,26 @@
 #include <lockstep/folder/tree/path.hpp>
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 
 namespace lockstep::folder::detail {
 
 inline bool is_closed(const parent_mode& step) { return (step.mode & 0011) != 0011; }
+
+/// The mode with which a file admits nobody whom the directories `way` keep out.
+inline std::uint32_t mode_within(const parent_modes& way, const entry& file) {
+    std::uint32_t mode = file.mode;
+    for (const parent_mode& step : way) {
+        if (!is_closed(step)) continue;
+        const auto &owner = step.metadata->owner, &files_owner = file.metadata->owner;
+        const bool has_other_group = owner && files_owner && owner->group != files_owner->group;
+        const bool admits_group =
+            (step.mode & 0010) != 0 && !has_other_group && !has_acl(step.metadata) && !has_acl(file.metadata);
+        mode &= admits_group ? 0770u : 0700u;
+    }
+    return mode;
+}
 
 /// Whether the command puts a content, or moves an entry, where its author keeps somebody from reaching it.
 inline bool is_in_closed_place(const command& c) {
@@ -36,8 +51,8 @@ inline bool is_more_open(const command& c, const entry& placed, const tree& afte
     });
 }
 
-/// If `c` is a late edit, changes it so that it publishes nothing, and returns true. A file gets a mode that admits only
-/// its owner, and a move gets a base for which it is refused. `c` has turned `before` into `after`, with the outcome
+/// If `c` is a late edit, changes it so that it publishes nothing, and returns true. A file gets a narrower mode,
+/// and a move gets a base for which it is refused. `c` has turned `before` into `after`, with the outcome
 /// `out`. Precondition: is_in_closed_place(c).
 inline bool keep_private(command& c, const outcome& out, const tree& before, const tree& after) {
     if (out.kind != outcome_kind::applied && out.kind != outcome_kind::conflict_copy) return false;
@@ -49,8 +64,9 @@ inline bool keep_private(command& c, const outcome& out, const tree& before, con
         c.placement_base = {};
         return true;
     }
-    if ((placed.mode & 0077) == 0 || (old && old->hash == placed.hash)) return false;
-    c.mode = placed.mode & 0700;
+    const std::uint32_t mode = mode_within(c.parent_modes, placed);
+    if (mode == placed.mode || (old && old->hash == placed.hash)) return false;
+    c.mode = mode;
     c.sets_mode = true;
     return true;
 }

@@ -188,6 +188,7 @@ public:
     /// Ends the openings (opening.hpp) whose earlier edits are proposed. Call between scans, before propose_moves().
     LOCKSTEP_DECL opening_progress advance_openings(time_point now, const pending_reads& pending);
     std::size_t openings() const noexcept { return openings_.size(); }
+    LOCKSTEP_DECL std::optional<held_opening> held_opening_of(entry_id entry) const;
     LOCKSTEP_DECL std::map<entry_id, held_opening> held_openings() const;
     LOCKSTEP_DECL bool has_opening_in(const std::string& directory) const;
     /// Whether all edits that scans have found are decided.
@@ -455,6 +456,8 @@ private:
                                          const folder::tree& committed, std::uint64_t generation);
     LOCKSTEP_DECL bool leave_winner_behind(const local_record& file, const std::string& path,
                                            const folder::tree& committed, std::uint64_t generation);
+    LOCKSTEP_DECL void propose_mode(folder::command change, const local_record& old, const folder::tree& committed,
+                                    std::uint64_t generation);
     LOCKSTEP_DECL void close_winner(entry_id file, const folder::tree& committed, std::uint64_t generation);
     LOCKSTEP_DECL void withdraw_removed_save(const detail::edit_base& refused, const folder::tree& committed,
                                              std::uint64_t generation);

@@ -48,6 +48,7 @@ struct held_opening {
     std::string file;
     skip_reason why{};
 
+    std::string reason() const { return "its move or its new rights wait until this node can send " + file; }
     bool covers(const std::string& other) const { return lies_in(other, path) || lies_in(other, former_path); }
 };
 

@@ -36,6 +36,7 @@ struct disk_action {
     std::string built;           ///< for a large file: its name in staging, where it is complete and fsynced
     bool sync_content = false;   ///< a user has changed the entry, and no proposal has made that durable
     bool is_synced = false;      ///< the file is large, so its content was fsynced when it was read
+    bool lets_in = false;        ///< a file leaves a closed directory, and must not take an unsent save along
     bool moves_by_copy = false;  ///< for removals: the entry will be written again at another place
     folder::detail::parent_modes parent_modes{};  ///< above `path`, if the step may displace a file
     std::string original{};  ///< for a new conflict copy: the name of the file beside it that has won

@@ -307,8 +307,7 @@ public:
         for (const auto& [entry, held] : tracker_.held_openings()) {
             const bool is_large = held.why == sync::skip_reason::too_large;
             for (const std::string& path : {held.path, held.former_path})
-                edits.add(path, is_large ? barrier_failure::too_large : barrier_failure::unreadable,
-                          "its move or its new rights wait until this node can send " + held.file);
+                edits.add(path, is_large ? barrier_failure::too_large : barrier_failure::unreadable, held.reason());
         }
         accounts_.add_waiting(edits);
         if (auto error = ignore_.error(); !error.empty())

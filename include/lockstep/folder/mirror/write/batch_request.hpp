@@ -4,6 +4,7 @@
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/edits/unconfirmed_edits.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
+#include <lockstep/folder/tree/move_order.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -36,6 +37,13 @@ inline std::optional<file_status> expected_parent(const disk_action& action, con
     return parent->disk;
 }
 
+inline bool moves_file_out(const disk_action& action, const local_tree& local) {
+    if (action.what != disk_action::kind::move || action.record.type != folder::entry_type::file) return false;
+    if (!action.expected || action.path.empty()) return false;
+    return folder::detail::access_by_move(local, action.expected->where.parent, local, action.record.where.parent)
+        .lets_in;
+}
+
 /// Adds what the materialiser needs beyond the plan. A file above `piece_bytes` was fsynced when it was read.
 inline void complete_request(disk_request& request, const edit_tracker& tracker, std::uint64_t piece_bytes) {
     using kind = disk_action::kind;
@@ -44,6 +52,7 @@ inline void complete_request(disk_request& request, const edit_tracker& tracker,
         action.record.listed_ns = 0;
         action.is_synced = action.record.size > piece_bytes;
         action.parent = expected_parent(action, tracker.local());
+        action.lets_in = moves_file_out(action, tracker.local());
         if (action.expected && (action.what == kind::write || action.what == kind::remove_file))
             action.parent_modes = tracker.modes_above(action.expected->where.parent, action.path);
     }

@@ -23,7 +23,7 @@ public:
     void changed(entry_id id, log_index index, node_id author) {
         const folder::entry* const e = committed_.find(id);
         // This disk may have a late edit of its own with a wider mode, or under the original's name.
-        const bool may_be_late = e && author == tracker_.session().node && (e->mode & 0077) == 0;
+        const bool may_be_late = e && author == tracker_.session().node && (e->mode & 0007) == 0;
         if (may_be_late) until_ = std::max(until_, index);
         if (!e || e->type != folder::entry_type::directory) return;
         // A new directory opens nothing, unless this disk is going to reuse the one that has its name.

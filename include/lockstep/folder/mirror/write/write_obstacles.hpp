@@ -33,7 +33,7 @@ public:
         std::string path = skipped.empty() ? std::string{} : committed_.path_of(id).value_or("");
         while (id != root_entry) {
             if (unwritable_.items().contains(id) || names_.contains(id) || tracker_.blocked().contains(id) ||
-                tracker_.held().contains(id) || skipped.contains(path) ||
+                tracker_.held().contains(id) || tracker_.held_opening_of(id) || skipped.contains(path) ||
                 (!skipped.empty() && is_taken_by_left_over(id, path)))
                 return true;
             const folder::entry* const wanted = committed_.find(id);
@@ -266,6 +266,8 @@ private:
             named.add(path.value_or(tracker_.local().path_of(id).value_or(held->path)), sync::explain(*held));
         } else if (const std::string* const above = blocked_above(id); above && path) {
             named.add(*path, "the node cannot scan the directory " + *above);
+        } else if (const auto opening = held_opening_above(id)) {
+            named.add(opening->path, opening->reason());
         } else if (path && !tracker_.skipped().empty()) {
             // An unreplicated file such as a socket, or a directory that contains one, may occupy the path.
             if (tracker_.skipped().contains(*path) || is_taken_by_left_over(id, *path))
@@ -307,6 +309,12 @@ private:
             if (const auto found = tracker_.blocked().find(at->id); found != tracker_.blocked().end())
                 return backlog_.since(at->id) ? nullptr : &found->second;
         return nullptr;
+    }
+
+    std::optional<sync::held_opening> held_opening_above(entry_id id) const {
+        for (const folder::entry* at = committed_.find(id); at; at = committed_.find(at->where.parent))
+            if (auto opening = tracker_.held_opening_of(at->id)) return opening;
+        return std::nullopt;
     }
 
     /// Whether `path`, which entry `id` needs, is occupied by a removed directory that still contains unreplicated

@@ -360,6 +360,8 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     sync_found(found, record, may_be_new || !same_inode(old.disk, found.disk));
     scan_once_trusted(found, generation);
     if (found.content_changed && why == flaw::none) propose_save(std::move(command), old, committed, generation);
+    else if (is_file && !found.content_changed && command.sets_mode)
+        propose_mode(std::move(command), old, committed, generation);
     else propose(std::move(command), generation);
     undecided_.rbegin()->second.scanned_in = found.scanned_in;
 }

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/tree/late_edits.hpp>
 
 namespace lockstep::sync {
 
@@ -19,6 +20,26 @@ LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_
     if (!copy) bases_.overwritten(old);
     if (!copy || has_edit(copy->id) || gone_.find(old.id)) return propose(std::move(save), generation);
     amend_copy(std::move(save), *copy, bases_.is_base(*local_.find(old.id)), committed, generation);
+}
+
+/// Proposes a file's new mode, once the local tree has it. The user has chosen it for the bytes on this disk, and for their
+/// place here. So it publishes neither the winner of a conflict, nor a late edit.
+LOCKSTEP_DECL void edit_tracker::propose_mode(folder::command change, const local_record& old,
+                                              const folder::tree& committed, std::uint64_t generation) {
+    const folder::entry* file = committed.find(old.id);
+    if (folder::detail::wider_for_others(change.mode, old.mode) != 0) {
+        const auto* const copy =
+            detail::own_conflict_copy(committed, session_.node, old, old.hash, bases_.copy_of(old.id));
+        if (copy && !has_edit(copy->id)) file = copy;
+    }
+    if (file && file->hash == old.hash && !folder::detail::closed_directories(local_, old.where.parent).empty())
+        for (const std::uint32_t people : {0070u, 0007u})
+            if ((old.mode & people) != 0 && (file->mode & people) == 0) change.mode &= ~people;
+    if (!file || file->id == old.id) return propose(std::move(change), generation);
+    change.entry = file->id;
+    change.where = file->where;
+    change.path = *committed.path_of(file->id);
+    propose(std::move(change), generation, /*staged=*/{}, old.id);
 }
 
 /// Proposes `save`, a write that builds on the bytes of this node's conflict copy, as an edit of that copy. If the file
@@ -97,15 +118,18 @@ LOCKSTEP_DECL bool edit_tracker::leave_winner_behind(const local_record& file, c
 /// above it, that would publish the winner, which its user has neither seen nor redacted. So the winner becomes private.
 LOCKSTEP_DECL void edit_tracker::close_winner(entry_id file, const folder::tree& committed, std::uint64_t generation) {
     const folder::entry* const winner = committed.find(file);
-    if (!winner || winner->type != folder::entry_type::file || (winner->mode & 0077) == 0 || has_edit(file)) return;
+    if (!winner || winner->type != folder::entry_type::file || has_edit(file)) return;
     const auto is_above = [&](const auto& opened) { return committed.is_ancestor(opened.first, file); };
     if (std::ranges::none_of(openings_, is_above)) return;
-    if (folder::detail::closed_directories(committed, winner->where.parent).empty()) return;
+    const std::string path = *committed.path_of(file);
+    const auto mode =
+        folder::detail::mode_within(folder::detail::modes_above(committed, winner->where.parent, path), *winner);
+    if (mode == winner->mode) return;
     sometimes(probe::winner_closed_before_opening);
     folder::command command = move_to(winner->where, *winner);
     command.what = folder::operation::set_attributes;
-    command.path = *committed.path_of(file);
-    command.mode = winner->mode & 0700;
+    command.path = path;
+    command.mode = mode;
     command.sets_mtime = false;
     propose(std::move(command), generation, /*staged=*/{}, file);
 }

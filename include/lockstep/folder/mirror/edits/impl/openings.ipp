@@ -285,15 +285,21 @@ LOCKSTEP_DECL bool edit_tracker::hides_edit(entry_id file, const std::string& pa
     return skipped->second == skip_reason::unreadable || skipped->second == skip_reason::too_large;
 }
 
+LOCKSTEP_DECL std::optional<held_opening> edit_tracker::held_opening_of(entry_id entry) const {
+    const auto at = openings_.find(entry);
+    if (at == openings_.end() || at->second.unvisited.empty()) return std::nullopt;
+    const entry_id awaited = at->second.unvisited.back();
+    if (!blocked_.contains(awaited)) return std::nullopt;
+    const auto file = local_.path_of(awaited), path = local_.path_of(entry);
+    const auto former = delayed_.contains(entry) ? local_.path_of(delayed_.place(entry)) : path;
+    if (!file || !path || !former || !hides_edit(awaited, *file)) return std::nullopt;
+    return held_opening{*path, *former, *file, skipped_.at(*file)};
+}
+
 LOCKSTEP_DECL std::map<entry_id, held_opening> edit_tracker::held_openings() const {
     std::map<entry_id, held_opening> all;
-    for (const auto& [entry, o] : openings_) {
-        if (o.unvisited.empty() || !blocked_.contains(o.unvisited.back())) continue;
-        const auto file = local_.path_of(o.unvisited.back()), path = local_.path_of(entry);
-        const auto former = delayed_.contains(entry) ? local_.path_of(delayed_.place(entry)) : path;
-        if (file && path && former && hides_edit(o.unvisited.back(), *file))
-            all.emplace(entry, held_opening{*path, *former, *file, skipped_.at(*file)});
-    }
+    for (const auto& [entry, o] : openings_)
+        if (auto held = held_opening_of(entry)) all.emplace(entry, std::move(*held));
     return all;
 }
 

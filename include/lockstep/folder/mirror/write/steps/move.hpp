@@ -91,6 +91,7 @@ void move_entry(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     auto before = fs.status_at(**source, from.name);
     if (!before) return step.lost(before.error());
     if (!action.expected || !same_inode(*before, action.expected->disk)) return step.lost({});
+    if (action.lets_in && shows_write(*before, action.expected->disk)) return step.lost({});
     if (action.sync_content && !sync_content(batch, step, **source, from.name, *before)) return;
     auto moved = rights.writable(to.parent, **target, [&] {
         auto attempt = [&] { return fs.rename(**source, from.name, **target, to.name, rename_mode::no_replace); };

@@ -13,7 +13,7 @@ inline std::string late_edit_text(const folder::command& edit, const std::string
     const std::string author = "node " + std::to_string(edit.session.node.value);
     if (edit.what == folder::operation::move)
         return path + ": not moved, because " + author + " took this place for closed, and another node has opened it";
-    return path + ": only its owner can read it, because " + author +
+    return path + ": kept private, because " + author +
            " saved it in a closed place that another node has opened. To publish it, change its mode";
 }
 
