@@ -217,17 +217,20 @@ private:
     /// a conflict in a closed directory, at the command of the loser.
     bool keeps_private() const {
         const folder::entry* const old = before_.find(command_.entry);
-        if (!old || is_directory() || (command_.mode & 0077) != 0) return false;
+        if (!old || is_directory() || (command_.mode & 0007) != 0) return false;
         if (command_.what == folder::operation::set_attributes)
-            return command_.mode == (old->mode & 0700) && !command_.sets_mtime &&
+            return (command_.mode & ~old->mode) == 0 && command_.mode != old->mode && !command_.sets_mtime &&
                    !folder::detail::closed_directories(before_, old->where.parent).empty();
         const std::string path = *before_.path_of(old->id);
         return std::ranges::any_of(command_.parent_modes, folder::detail::is_closed) &&
                command_.parent_modes != folder::detail::modes_above(before_, old->where.parent, path);
     }
     /// Of a directory's new mode, the part that shuts people out may come first. The credit stays for the rest.
+    /// A file that was kept private gets only that part.
     bool narrows_first() const {
-        if (!is_directory() || !command_.changes.empty()) return false;
+        const folder::entry* const old = before_.find(command_.entry);
+        const bool stays_private = old && ((old->mode | command_.mode) & 0007) == 0;
+        if (is_directory() ? !command_.changes.empty() : !stays_private) return false;
         return std::ranges::any_of(std::views::iota(0u, 02000u), [this](std::uint32_t mode) {
             return folder::detail::wider_for_others(command_.mode, mode) == 0 &&
                    credits_.find(command_.path, aspect::mode, mode);
