@@ -197,6 +197,16 @@ TEST_CASE("a directory's wider mode does not publish the version that has beaten
     CHECK(t.log.at("private").mode == 0755);
 }
 
+TEST_CASE("a directory's move does not publish the winner of a conflict that was decided before its scan") {
+    with_secret t;
+    t.log.add(t.other.write(t.log.committed, t.log.at("private/case/report"), "another secret"));
+    t.changes("private/case/report", 12, "redacted");
+    REQUIRE(t.decide() == std::vector{folder::outcome_kind::conflict_copy});
+    t.moves("private/case", "public/case");
+    t.decide();
+    CHECK(t.log.at("private/case/report").mode == 0600);
+}
+
 TEST_CASE("a file's wider mode goes to the redaction, and not to the version that has beaten it") {
     with_secret t;
     t.log.add(t.other.write(t.log.committed, t.log.at("public/notes/draft"), "a secret"));

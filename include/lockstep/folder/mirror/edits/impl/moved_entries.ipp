@@ -8,6 +8,14 @@
 
 namespace lockstep::sync {
 
+namespace detail {
+inline std::vector<entry_id> entries_below(const local_tree& local, entry_id directory) {
+    std::vector<entry_id> all = local.children(directory);
+    for (std::size_t next = 0; next != all.size(); ++next) all.append_range(local.children(all[next]));
+    return all;
+}
+}  // namespace detail
+
 LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t generation,
                                             const folder::tree& committed) {
     const local_record old = *local_.find(found.entry);
@@ -80,6 +88,10 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         delayed_.add(old.id, old.where, generation, incomplete);
         if (is_directory) order_move_and_rights(found, record, generation);
         else begin_opening(found, /*shuts_out=*/false, generation);
+        // On a busy node, a save below the directory may have lost before this scan, and unknown to its user.
+        if (is_directory && openings_.contains(old.id))
+            for (const entry_id id : detail::entries_below(local_, old.id))
+                if (bases_.copy_of(id) != root_entry) close_winner(id, committed, generation);
         return;
     }
     sync_names_in(delayed_.contains(old.id) ? delayed_.place(old.id).parent : old.where.parent);
