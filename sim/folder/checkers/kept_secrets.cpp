@@ -138,7 +138,9 @@ void kept_secrets::applied(log_index index, const folder::command& command, cons
     const node_id node = command.session.node;
     const bool is_judged = is_new && disks_.contains(node) && !may_lack_own_edits(node);
     const author by = is_judged ? disks_.at(node)->as_author() : author();
-    visit(after, root_entry, /*is_open=*/true, is_judged ? &by : nullptr, command.hash);
+    // A save of a private file follows the mode that another user has given to the file itself.
+    const content_hash brought = (command.mode & others_read) != 0 ? command.hash : content_hash();
+    visit(after, root_entry, /*is_open=*/true, is_judged ? &by : nullptr, brought);
     tree_ = after;
 }
 
