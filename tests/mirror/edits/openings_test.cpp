@@ -35,6 +35,7 @@ struct with_secret : tracked {
         sync::finding f = about(kind::changed, path, local(path).disk);
         f.entry = local(path).id;
         f.disk.mode = mode;
+        f.content_changed = false;
         tracker.find(f, generation);
     }
     void cannot_read(const std::string& path, std::uint64_t size) {
@@ -51,6 +52,11 @@ struct with_secret : tracked {
             proposes_moves();
             now += std::chrono::minutes(30);
         }
+    }
+    /// Takes one turn, in which no scan is pending.
+    void advances() {
+        const auto is_unread = [](const std::string&) { return false; };
+        tracker.advance_openings(now, {is_unread, is_unread});
     }
     operations_t operations() {
         operations_t all;
@@ -168,12 +174,11 @@ TEST_CASE("a directory's wider mode waits for a removal below it") {
     CHECK(t.operations().empty());
 
     for (int scan = 0; scan != 2; ++scan) t.vanishes("private/case/report");
-    t.unread.clear();
-    t.waits();
+    t.advances();
     t.sets_mode("private", 0755);
     CHECK(t.operations() == operations_t{operation::remove});
     t.decide();
-    t.waits();
+    t.advances();
     t.sets_mode("private", 0755);
     CHECK(t.operations() == operations_t{operation::set_attributes});
 }
@@ -191,7 +196,7 @@ TEST_CASE("a directory's wider mode does not publish the version that has beaten
     CHECK(t.log.at("private/case/report").mode == 0600);
     CHECK(t.log.at("private").mode == 0700);
 
-    t.waits();
+    t.advances();
     t.sets_mode("private", 0755);
     t.decide();
     CHECK(t.log.at("private").mode == 0755);
