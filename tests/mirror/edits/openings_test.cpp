@@ -36,7 +36,7 @@ struct with_secret : tracked {
         f.entry = local(path).id;
         f.disk.mode = mode;
         f.content_changed = false;
-        tracker.find(f, generation);
+        tracker.find(f, generation, log.committed);
     }
     void cannot_read(const std::string& path, std::uint64_t size) {
         sync::finding f = about(kind::unreadable, path, local(path).disk);
