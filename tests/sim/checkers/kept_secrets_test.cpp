@@ -76,7 +76,7 @@ TEST_CASE("a save in a closed directory must not be committed as public after an
     save.session = n.author;
     folder::entry report = *n.tree.find({n.author, 2});
     report.hash = save.hash = sha256(as_bytes("another secret"));
-    report.mode = mode;
+    report.mode = save.mode = mode;
     n.tree.put(report);
     n.secrets.applied(++n.index, save, n.tree);
     CHECK(n.failed_checker() == (mode == 0600 ? "" : "kept_secrets"));
