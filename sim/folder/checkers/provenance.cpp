@@ -216,11 +216,12 @@ private:
     /// A save loses the rights of group and others if its place is no longer as its author saw it. So does the winner of
     /// a conflict in a closed directory, at the command of the loser.
     bool keeps_private() const {
-        const folder::entry* const old = before_.find(command_.entry);
-        if (!old || is_directory() || (command_.mode & 0007) != 0) return false;
+        if (is_directory() || (command_.mode & 0007) != 0) return false;
+        // The winner may have moved or gone since. A user's chmod names no version of its place.
         if (command_.what == folder::operation::set_attributes)
-            return (command_.mode & ~old->mode) == 0 && command_.mode != old->mode && !command_.sets_mtime &&
-                   !folder::detail::closed_directories(before_, old->where.parent).empty();
+            return !command_.sets_mtime && command_.placement_base != folder::version{};
+        const folder::entry* const old = before_.find(command_.entry);
+        if (!old) return false;
         const std::string path = *before_.path_of(old->id);
         return std::ranges::any_of(command_.parent_modes, folder::detail::is_closed) &&
                command_.parent_modes != folder::detail::modes_above(before_, old->where.parent, path);
