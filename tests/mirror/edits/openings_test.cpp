@@ -224,6 +224,19 @@ TEST_CASE("a file's wider mode goes to the redaction, and not to the version tha
     CHECK(t.log.at(copy).mode == 0666);
 }
 
+TEST_CASE("a save in a closed directory does not go to the file's public conflict copy") {
+    with_secret t;
+    t.log.add(t.other.write(t.log.committed, t.log.at("public/notes/draft"), "another text"));
+    t.changes("public/notes/draft", 22, "my text");
+    REQUIRE(t.decide() == std::vector{folder::outcome_kind::conflict_copy});
+    const std::string copy = "public/notes/" + folder::conflict_name("draft", t.tracker.session().node, t.log.last, 0);
+    for (int scan = 0; scan != 2; ++scan) t.moves("public/notes/draft", "private/draft");
+    t.decide();
+    t.changes("private/draft", 22, "a secret");
+    t.decide();
+    CHECK(t.log.at(copy).hash == sha256(shared_bytes::copy_of("my text").view()));
+}
+
 TEST_CASE("a chmod in a closed directory does not undo the narrower mode of a late edit") {
     with_secret t;
     t.log.add(t.other.set_attributes(t.log.committed, t.log.at("private/case/report"), 0600, 0));

@@ -19,6 +19,9 @@ LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_
                        : nullptr;
     if (!copy) bases_.overwritten(old);
     if (!copy || has_edit(copy->id) || gone_.find(old.id)) return propose(std::move(save), generation);
+    // The user may have moved the file into a closed directory since, where the copy is not.
+    if (folder::detail::access_by_move(local_, old.where.parent, committed, copy->where.parent).lets_in)
+        return propose(std::move(save), generation);
     amend_copy(std::move(save), *copy, bases_.is_base(*local_.find(old.id)), committed, generation);
 }
 
