@@ -104,6 +104,7 @@ private:
     machine_kind watched_kind(node_id id) {
         const machine_kind& kind = upgrades_.contains(id) ? *subject_.older : subject_.kind;
         machine_kind watched{{}, kind.version, kind.takes_bytes};
+        watched.has_digest = kind.has_digest;
         watched.has_time = kind.has_time;
         if (kind.open) watched.open = [this, id, &kind](const std::string& path) { return open_store(id, kind, path); };
         else

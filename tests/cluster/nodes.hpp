@@ -70,8 +70,8 @@ struct diary {
     }
     template <class Archive>
     void serialize(Archive& ar) {
-        if constexpr (Archive::is_saving::value) {
-            save_gate.pass();
+        if constexpr (std::same_as<Archive, archives::writer>) {
+            if (!ar.hasher()) save_gate.pass();
             if (saving_throws) throw std::runtime_error("as asked");
         }
         ar(lines);

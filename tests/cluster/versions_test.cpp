@@ -117,7 +117,9 @@ TEST_CASE("a new command is refused until every member reads it, and then no dea
     upgrade(1);
     CHECK(get(upgraded[1]->async_apply("v2", use_future)) == 5);
 
-    CHECK(error_of(n.start(3).async_stopped(use_future)) == errc::newer_format);
+    const auto old = n.make(n.options(3));
+    error_of(old->async_start(use_future));  // it fails if the node has applied a new command before
+    CHECK(error_of(old->async_stopped(use_future)) == errc::newer_format);
 }
 
 TEST_CASE("the newest command in a new cluster waits for the members' versions") {
@@ -199,19 +201,14 @@ TEST_CASE("a majority that has lost a field neither stops the sound node nor pas
     CHECK(all[1]->failure().empty());
 }
 
-TEST_CASE("a command that has changed under its version is refused until all members have the change") {
+TEST_CASE("a new member does not send a command that it has changed under its version") {
     nodes n(3);
-    n.start_all();
-    for (std::uint64_t id = 1; id <= 3; ++id) n.write(id, "old");
-    node_map<changed_diary> changed;
-    for (std::uint64_t id = 1; id <= 3; ++id) {
-        save_all(n[id]);
-        n.destroy(id);
-        changed[id] = n.started<changed_diary>(n.options(id));
-        if (id < 3) CHECK(error_of(changed[id]->async_apply({"new", 7}, use_future)) == errc::newer_format);
-    }
-    for (int attempt = 0; attempt < 10; ++attempt)
-        if (!error_of(changed[3]->async_apply({"new", 7}, use_future))) break;
-    CHECK(lines_of(*changed[1]).size() == 4);
-    CHECK(n.reported("raise `version`"));
+    n.start(1);
+    n.start(2);
+    const auto changed = n.started<changed_diary>(n.options(3));
+    lines_of(*changed);
+    for (std::uint64_t id = 1; id <= 2; ++id) lines_of(n[id]);
+    CHECK(error_of(changed->async_apply({"new", 7}, use_future)) == errc::newer_format);
+    CHECK(n.reports_soon("raise `version`"));
+    CHECK(lines_of(n[1]).empty());
 }

@@ -108,7 +108,9 @@ public:
     /// `done` callbacks are destroyed without being called. Has no effect when called again.
     LOCKSTEP_DECL void stop();
 
-    LOCKSTEP_DECL time_point now() const;
+    time_point now() const { return job_clock(); }
+    /// Like now(), for a background job that times its own work.
+    LOCKSTEP_DECL static time_point job_clock();
     /// Any thread may call this function.
     LOCKSTEP_DECL void post(task f);
     /// Like post(), but may run `f` and further posted tasks inside this call, which saves a system call. Call it only

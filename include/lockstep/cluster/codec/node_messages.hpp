@@ -3,6 +3,7 @@
 
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/base/ids.hpp>
+#include <lockstep/cluster/codec/state_hash.hpp>
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/content/plain_files.hpp>
 
@@ -121,6 +122,8 @@ struct machine_digest {
     log_index index;
     std::uint64_t digest = 0;
     log_index loaded{};  ///< the index of the snapshot that the sender's state comes from; 0 if it has loaded none
+    /// If set, the message is about the state at a state mark instead of the answers, and `digest` only names this hash.
+    std::optional<state_hash> state{};
     friend bool operator==(const machine_digest&, const machine_digest&) = default;
 };
 

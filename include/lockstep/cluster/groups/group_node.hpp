@@ -53,7 +53,8 @@ inline machine_tuning group_tuning(const cluster_options& options) {
     t.offers_rewind = false;
     t.turn_interval = std::clamp<duration>(options.raft.heartbeat_interval, t.turn_interval, std::chrono::seconds(1));
     t.note_interval = std::chrono::seconds(1);
-    t.syncs_note = false;  // the host's summary does that for all its groups
+    t.syncs_note = false;           // the host's summary does that for all its groups
+    t.outcome_buffer_bytes = 4096;  // so that a group holds no descriptor for them
     t.snapshots.store.pack_bytes = 4 * mib;
     t.snapshots.collection.grown_bytes = 8 * mib;
     t.snapshots.collection.unused_bytes_max = 8 * mib;
@@ -80,7 +81,7 @@ public:
     group_node(host_type& host, group_id group, const cluster_options& options, const machine_kind& kind,
                typename P::file_system& fs, typename P::observer& observer, const machine_tuning& tuning)
         : host_(host), fs_(fs), observer_(observer), rt_(host, group, [this](const std::string& what) { threw(what); }),
-          node_(placed_on(host.options, group, options), kind, rt_, fs, streams_, observer, tuning),
+          node_(placed_on(host.options, group, options), kind, rt_, fs, streams_, observer, sharing(host, tuning)),
           may_be_new_(!founding_rules_of(options, {}).is_forbidden), lists_founders_(!options.founders.empty()) {}
     group_node(const group_node&) = delete;
     group_node& operator=(const group_node&) = delete;
@@ -114,6 +115,11 @@ public:
 
 private:
     static constexpr std::size_t descriptors_of_a_start = 8;
+
+    static machine_tuning sharing(const host_type& host, machine_tuning tuning) {
+        tuning.hashing = host.hashing;
+        return tuning;
+    }
 
     std::string directory() const { return group_path(host_.options.directory, rt_.group()); }
 

@@ -47,6 +47,11 @@ public:
     // --- the concept -------------------------------------------------------------------------------------------------
 
     time_point now() const { return host_.rt.now(); }
+    static time_point job_clock()
+        requires requires { Runtime::job_clock(); }
+    {
+        return Runtime::job_clock();
+    }
     std::uint64_t random() { return host_.rt.random(); }
 
     void post(task f) {

@@ -5,10 +5,12 @@
 #include <lockstep/cluster/groups/host_outages.hpp>
 #include <lockstep/cluster/groups/host_policies.hpp>
 #include <lockstep/cluster/groups/turnstile.hpp>
+#include <lockstep/cluster/machine/outcomes/hash_budget.hpp>
 #include <lockstep/storage/shared_log.hpp>
 #include <lockstep/transport/group_links.hpp>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 
@@ -33,6 +35,7 @@ struct shared_parts {
     time_point log_progress_expires{};
     host_outages outages{};
     bool is_encrypted = false;  ///< the links, by keys or certificates
+    std::shared_ptr<hash_budget> hashing = std::make_shared<hash_budget>();
 };
 
 }  // namespace lockstep::detail

@@ -5,6 +5,7 @@
 #include <lockstep/cluster/machine/byte_pipes.hpp>
 #include <lockstep/cluster/machine/cluster_time.hpp>
 #include <lockstep/cluster/machine/command_shape.hpp>
+#include <lockstep/cluster/machine/outcomes/outcomes.hpp>
 
 #include <cstdint>
 #include <functional>
@@ -42,6 +43,8 @@ public:
 
     // A machine in memory.
     virtual frozen_machine freeze() const { return {}; }
+    /// Writes the same as freeze(), perhaps without a copy.
+    virtual void save(byte_sink& to, std::uint32_t version) const { freeze()(to, version); }
     /// Precondition: the machine is new.
     virtual void load(byte_source& /*from*/, std::uint32_t /*version*/) {}
 
@@ -66,6 +69,13 @@ struct machine_kind {
     std::function<std::unique_ptr<any_machine>(const std::string& directory)> open{};
     bool has_time = false;                       ///< it takes an apply_context, so its log needs time entries
     std::vector<std::string> ignored_members{};  ///< a warning for each one with a wrong signature
+    bool has_digest = false;
+    // Each of the following may be null, and may throw what serialize() throws.
+    machine_layouts (*layouts)(std::uint32_t version) = nullptr;
+    /// Converts an answer to an older version, even if that loses a field.
+    shared_bytes (*answer_in)(const shared_bytes&, std::uint32_t from, std::uint32_t to) = nullptr;
+    /// Decodes a command, and writes it again.
+    void (*rewrite_command)(const shared_bytes& command, std::uint32_t version, byte_sink& to) = nullptr;
 };
 
 }  // namespace lockstep

@@ -8,6 +8,7 @@
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/snapshot/kept_snapshot.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <memory>
@@ -83,6 +84,13 @@ public:
         state_ = fresh_state();
         run(std::move(job), std::move(done));
     }
+    /// Call if the start has replayed entries. The core delivers them all the same, and applied() follows it.
+    void replayed(log_index last, installed_state state) {
+        replayed_ = last;
+        at_start_ = std::move(state);
+    }
+    /// Whether the state is still beyond applied(), and so must not be saved.
+    bool is_ahead() const noexcept { return this->applied().index < replayed_; }
     /// Call once the cluster is known, before the first entry. Returns what the snapshot of the start holds.
     installed_state found(const founding_record& record, std::set<node_id> founders) {
         origin_ = origin_of(record);
@@ -91,7 +99,7 @@ public:
             run(
                 [origin = origin_, ids = std::move(founders)](machine_state& state) {
                     state.set_origin(origin);
-                    if (state.position().index == log_index{}) state.found(ids);
+                    state.found(ids);
                     return true;
                 },
                 [](bool) {});
@@ -120,15 +128,21 @@ public:
     }
     /// Whether gathers() has let one of the queued entries wait.
     bool has_gathered() const noexcept { return has_gathered_; }
-    /// Gives the queued entries to the lane.
-    void flush() {
+    /// Gives the queued entries to the lane, up to the first state mark. `after` follows them in the same job.
+    void flush(unique_function<void(const machine_state&, applied_batch&)> after = {}) {
         if (queued_.empty() || is_lost_) return;
         batch_timer_.batch_left();
-        has_gathered_ = false;
-        const job_length length = length_of(queued_);
-        auto job = [entries = std::exchange(queued_, {}), self = member_.id(),
+        std::vector<raft::entry> taken = std::exchange(queued_, {});
+        if (const auto mark = std::ranges::find_if(taken, is_state_mark); mark != taken.end()) {
+            queued_.assign(std::move_iterator(mark + 1), std::move_iterator(taken.end()));
+            taken.erase(mark + 1, taken.end());
+        }
+        has_gathered_ = has_gathered_ && !queued_.empty();
+        const job_length length = length_of(taken);
+        auto job = [entries = std::move(taken), then = std::move(after), self = member_.id(),
                     stop = stop_](machine_state& state) mutable {
             applied_batch batch = state.apply(std::move(entries), self, *stop);
+            if (then) then(state, batch);
             if (batch.failure.code) *stop = true;
             return batch;
         };
@@ -143,7 +157,7 @@ public:
 
     /// Replaces the state with the newest snapshot. `done` gets nothing if the log has brought the state that far.
     void install_newest(unique_function<void(const machine_snapshot&, std::optional<installed_state>)> done) {
-        flush();
+        while (!queued_.empty() && !is_lost_) flush();
         const machine_snapshot snapshot = this->newest_snapshot();
         auto job = [loaded = snapshot.loaded, origin = origin_, stop = stop_](machine_state& state) -> replacement {
             machine_state other = std::move(*loaded);  // a large machine takes long to destroy, so that happens here
@@ -202,6 +216,8 @@ public:
     void finish() {
         if (state_ && state_->has_unsaved()) (void)state_->commit(/*durable=*/true);
     }
+    /// Null if there is none. Precondition: stop() was called, and no background job runs.
+    const machine_state* stopped_state() const noexcept { return state_.get(); }
     /// Runs the machine's destructor in the calling thread. Only finish() may follow.
     void destroy_state() noexcept { state_.reset(); }
 
@@ -256,6 +272,7 @@ private:
     std::shared_ptr<stop_flag> stop_ = std::make_shared<stop_flag>(false);
     installed_state at_start_;
     cluster_origin origin_;
+    log_index replayed_;
     std::vector<raft::entry> queued_;  ///< bounded by raft::options::apply_bytes_max
     std::size_t jobs_ = 0;
     time_point job_began_at_{};

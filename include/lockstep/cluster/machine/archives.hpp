@@ -6,6 +6,7 @@
 #include <lockstep/base/endian.hpp>
 #include <lockstep/cluster/machine/byte_pipes.hpp>
 #include <lockstep/cluster/machine/missing_header.hpp>
+#include <lockstep/cluster/machine/value_roles.hpp>
 
 #include <cereal/cereal.hpp>
 
@@ -20,6 +21,7 @@
 #include <limits>
 #include <list>
 #include <map>
+#include <memory>
 #include <queue>
 #include <set>
 #include <span>
@@ -49,9 +51,14 @@ public:
     basic_writer& operator()(T&&... values) {
         if constexpr ((lockstep::detail::lacks_output_header<T, basic_writer> || ...))
             lockstep::detail::ask_for_header<std::remove_cvref_t<T>...>();
-        else basic_writer::OutputArchive::operator()(std::forward<T>(values)...);
+        else (put(std::forward<T>(values)), ...);
         return *this;
     }
+    basic_writer& operator&(auto&& value) { return (*this)(std::forward<decltype(value)>(value)); }
+    basic_writer& operator<<(auto&& value) { return (*this)(std::forward<decltype(value)>(value)); }
+
+    /// Null unless the bytes are only hashed.
+    state_hasher* hasher() const noexcept { return to_.hasher(); }
 
     template <class T>
     void write(std::span<const T> items) {
@@ -71,13 +78,21 @@ public:
     }
     /// A reader refuses a length that exceeds the bytes left. Items without fields have no bytes, so they need padding.
     void finish() {
-        for (const std::byte zero{}; to_.size() < end_min_;) to_.write({&zero, 1});
+        for (const std::byte zero{}; !hasher() && to_.size() < end_min_;) to_.write({&zero, 1});
     }
 
     void note_class_version() noexcept { has_class_version_ = true; }
     bool has_class_version() const noexcept { return has_class_version_; }
 
 private:
+    template <class T>
+    void put(T&& value) {
+        constexpr value_role role = lockstep::detail::role_of<std::remove_cvref_t<T>, basic_writer>();
+        if (hasher()) hasher()->enter(role, std::addressof(value), sizeof value);
+        basic_writer::OutputArchive::operator()(std::forward<T>(value));
+        if (hasher()) hasher()->leave();
+    }
+
     /// Tests the bits, since -ffast-math removes std::isnan().
     template <class T>
     void write_unified(std::span<const T> items) {
@@ -167,6 +182,8 @@ template <purpose For, class T>
 void serialize(basic_writer<For>& ar, cereal::NameValuePair<T>& named) {
     if constexpr (std::same_as<T, const std::uint32_t&>)
         if (named.value != 0 && std::string_view(named.name) == "cereal_class_version") ar.note_class_version();
+    if constexpr (std::same_as<std::remove_cvref_t<T>, std::uint32_t>)
+        if (ar.hasher() && ar.hasher()->skips(named.name)) return;
     ar(named.value);
 }
 template <class T>

@@ -5,6 +5,7 @@
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/cluster/machine/state_hasher.hpp>
 
 #include <algorithm>
 #include <atomic>
@@ -52,7 +53,12 @@ public:
     byte_sink(std::size_t piece_bytes, unique_function<void(byte_view)> spill)
         : piece_bytes_(piece_bytes), spill_(std::move(spill)) {}
 
+    /// Keeps no bytes, and gives them to `hasher`. Throws broken_pipe at more than `bytes_max`.
+    byte_sink(state_hasher& hasher, std::uint64_t bytes_max)
+        : hasher_(&hasher), hashed_max_(bytes_max), unifies_nans_(true) {}
+
     void write(byte_view bytes) {
+        if (hasher_ != nullptr) return hash(bytes);
         for (check_stop(); bytes.size() > piece_bytes_ - held_.size(); check_stop()) {
             const std::size_t room = piece_bytes_ - held_.size();
             held_.append_range(bytes.first(room));
@@ -66,12 +72,23 @@ public:
     /// The number of bytes written so far.
     std::uint64_t size() const noexcept { return spilled_ + held_.size(); }
     byte_buffer& held() noexcept { return held_; }
+    const byte_buffer& held() const noexcept { return held_; }
+    state_hasher* hasher() const noexcept { return hasher_; }
 
     /// Whether an archive writes all NaNs as one pattern. Processors give a new NaN different signs.
     bool unifies_nans() const noexcept { return unifies_nans_; }
     void set_unifies_nans(bool unifies) noexcept { unifies_nans_ = unifies; }
 
 private:
+    void hash(byte_view bytes) {
+        check_stop();
+        spilled_ += bytes.size();
+        if (spilled_ > hashed_max_) throw broken_pipe{errc::too_large};
+        hasher_->add(bytes);
+    }
+
+    state_hasher* hasher_ = nullptr;
+    std::uint64_t hashed_max_ = 0;
     std::size_t piece_bytes_ = std::numeric_limits<std::size_t>::max();
     unique_function<void(byte_view)> spill_;
     byte_buffer held_;

@@ -11,11 +11,22 @@
 
 namespace lockstep {
 
+/// Tells a repeated request from another command under the same number.
+struct request_print {
+    std::uint32_t version = 0;  ///< of the command; 0 if the print is unknown
+    std::uint32_t hash = 0;
+
+    /// An upgraded client may send the same command in another version.
+    bool contradicts(const request_print& other) const noexcept {
+        return version != 0 && version == other.version && hash != other.hash;
+    }
+};
+
 class client_table {
 public:
     enum class standing : std::uint8_t {
         next,      ///< apply the command, and call answered()
-        repeated,  ///< last_answer() is the answer
+        repeated,  ///< last_answer() is the answer, if the command is the same
         stale,
         unknown,
     };
@@ -37,12 +48,28 @@ public:
         if (s.answer.index == log_index{} || request.number > s.number) return standing::next;
         return request.number == s.number ? standing::repeated : standing::stale;
     }
-    void answered(const request_id& request, machine_answer answer) {
+    void answered(const request_id& request, request_print print, machine_answer answer) {
         session& s = sessions_.at(request.client);
         s.number = request.number;
+        s.print = print;
         s.answer = std::move(answer);
     }
     const machine_answer& last_answer(client_id client) const { return sessions_.at(client).answer; }
+    request_print last_print(client_id client) const { return sessions_.at(client).print; }
+
+    /// The prints by client. Snapshots have them apart from the sessions.
+    std::map<std::uint64_t, std::uint64_t> prints() const {
+        std::map<std::uint64_t, std::uint64_t> all;
+        for (const auto& [client, s] : sessions_)
+            if (s.print.version != 0)
+                all.emplace_hint(all.end(), client.value, std::uint64_t{s.print.version} << 32 | s.print.hash);
+        return all;
+    }
+    void set_prints(const std::map<std::uint64_t, std::uint64_t>& all) {
+        for (const auto& [client, print] : all)
+            if (const auto found = sessions_.find(client_id(client)); found != sessions_.end())
+                found->second.print = {static_cast<std::uint32_t>(print >> 32), static_cast<std::uint32_t>(print)};
+    }
 
     /// Gives each newer answer this version, if `convert(bytes, from, to)` returns bytes for it.
     void lower_answers(std::uint32_t version, const auto& convert) {
@@ -82,6 +109,7 @@ private:
         log_index used_at;
         std::uint64_t number = 0;
         machine_answer answer;  ///< its index is 0 before the first request
+        request_print print;
 
         template <class Archive>
         void serialize(Archive& ar) {

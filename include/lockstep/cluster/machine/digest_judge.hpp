@@ -34,8 +34,12 @@ public:
 
     void share(const ended_window& window) {
         note(window.digest.index, window.trial);
-        for (const node_id peer : member_.members().data_peers()) member_.send(peer, window.digest);
-        if (const auto found = member_.divergence().compare(member_.id(), window.digest)) act_on(*found);
+        share(window.digest);
+    }
+    void share(const machine_digest& mine) {
+        for (const node_id peer : member_.members().data_peers())
+            if (!mine.state || member_.divergence().takes_state_hashes(peer)) member_.send(peer, mine);
+        if (const auto found = member_.divergence().compare(member_.id(), mine)) act_on(*found);
     }
     void handle(node_id from, const machine_digest& theirs) {
         const auto found = member_.divergence().compare(from, theirs);
@@ -76,6 +80,7 @@ private:
     void act_on(const digest_finding& found) {
         if (found.verdict == digest_verdict::upheld || member_.divergence().is_condemned()) return;
         if (found.verdict == digest_verdict::disputed) {
+            if (found.mine.state) return;  // a trial compares no hashes, so it could not clear the majority
             if (!machine_.is_stored() && !std::ranges::contains(confirmed_, found.mine.index)) return begin_trial();
             const std::string loss = machine_.is_stored() ? "checkpoint() leaves out a part of the state"
                                                           : "serialize() leaves out a field that few commands use";

@@ -16,6 +16,13 @@ shared_bytes to_bytes(const T& value, std::uint32_t version) {
     return shared_bytes(std::move(bytes.held()));
 }
 
+template <class T>
+void rewrite(const shared_bytes& bytes, std::uint32_t version, byte_sink& to) {
+    auto value = T();
+    read_value(bytes, value, version);
+    write_value(to, value, version);
+}
+
 /// Loads a `T` of version `from`, and writes it in version `to`.
 template <class T>
 shared_bytes rewritten(const shared_bytes& bytes, std::uint32_t from, std::uint32_t to) {

@@ -13,6 +13,7 @@
 #include <lockstep/cluster/machine/calls.hpp>
 #include <lockstep/cluster/machine/client_table.hpp>
 #include <lockstep/cluster/machine/feed_notes.hpp>
+#include <lockstep/cluster/machine/outcomes/outcomes.hpp>
 #include <lockstep/cluster/machine/reload_trial.hpp>
 #include <lockstep/cluster/machine/shape_table.hpp>
 #include <lockstep/cluster/machine/snapshot_source.hpp>
@@ -23,6 +24,7 @@
 #include <lockstep/raft/entry.hpp>
 
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <set>
@@ -51,6 +53,7 @@ struct mark_state {
     std::shared_ptr<const shape_table> shapes{};  ///< null before the first mark
     std::optional<log_index> unchecked_after{};   ///< where the open window began, if it has commands
     timer_state timers{};
+    bool lacks_hash = false;  ///< the state has changed since the last state mark, and the members can compare it
 };
 
 struct applied_batch {
@@ -63,7 +66,13 @@ struct applied_batch {
     mark_state marks;
     std::uint64_t commands = 0;               ///< calls of the machine's apply()
     std::vector<std::uint64_t> pushed_feeds;  ///< as in feed_notes
+    std::vector<entry_outcome> outcomes;      ///< of the last entries: those that replay() has not applied before
+    bool ends_at_state_mark = false;
+    duration print_time{};  ///< spent on a state_print after the batch
 };
+
+/// Finishes a state_print on any thread, and tells the size of the state. Returns nothing if that fails.
+using frozen_print = unique_function<std::optional<state_print>(const stop_flag&, std::uint64_t& bytes)>;
 
 struct frozen_state {
     log_position at;
@@ -84,16 +93,16 @@ public:
     LOCKSTEP_DECL storage_error create();
     /// Errors: newer_format, machine_failed, and those of `from`.
     LOCKSTEP_LAZY_DECL storage_error load(log_position at, byte_source& from);
-    /// Call before the first log entry, unless a snapshot was loaded.
+    /// Call before the first log entry. Does nothing to a state that has entries.
     LOCKSTEP_DECL void found(const std::set<node_id>& founders);
 
     /// Applies consecutive entries. After a failure, the state must not be used any more.
     LOCKSTEP_DECL applied_batch apply(std::vector<raft::entry> entries, node_id self, const stop_flag& stop);
-    /// Applies the next entry outside a node. Lets the exceptions of the user's code pass.
-    result<> replay(const raft::entry& e) {
-        applied_batch unused;
-        return apply_entry(e, no_node, unused);
-    }
+    /// Applies the next entry outside a running node. Lets the exceptions of the user's code pass. A later apply() of
+    /// this entry only lists it in its batch.
+    LOCKSTEP_DECL result<> replay(const raft::entry& e);
+    /// From now on, the state is neither committed nor printed.
+    void give_up() noexcept { has_failed_ = true; }
     /// For a rewind. The last answer of a session may be older than the one that its client has got.
     void end_client_sessions() { tables_.clients = {}; }
     LOCKSTEP_LAZY_DECL frozen_state freeze() const;
@@ -101,6 +110,27 @@ public:
     void begin_trial() {
         if (kind_.make) trial_.begin(*machine_, kind_, is_window_empty());
     }
+
+    // --- outcomes ----------------------------------------------------------------------------------------------------
+
+    // Of the last entry.
+    entry_outcome outcome() const noexcept { return outcome_; }
+    std::uint32_t command_version() const noexcept { return command_version_; }  ///< 0 if it had no command
+    /// The last entry that has reached the user's machine since it was made or loaded; 0 if there is none.
+    log_index changed_at() const noexcept { return changed_at_; }
+    /// Whether the members compare hashes of this state. Those of another version may write it differently.
+    bool compares_hashes() const noexcept {
+        return kind_.make && !kind_.has_digest && kind_.version == version_reached();
+    }
+    /// Returns nothing if the state has no print, is larger than `bytes_max`, or throws.
+    LOCKSTEP_DECL std::optional<state_print>
+    print(std::uint64_t bytes_max = std::numeric_limits<std::uint64_t>::max()) const;
+    /// Copies the state for a print. May return an empty function instead.
+    LOCKSTEP_DECL frozen_print freeze_print() const;
+    /// The result is valid until the next call. Precondition: `version` is at most version().
+    LOCKSTEP_DECL const machine_layouts& layouts_of(std::uint32_t version) const;
+    /// All that layouts_of() has returned. Applying an entry asks it for the versions that the entry uses.
+    std::shared_ptr<const layouts_by_version> layouts() const noexcept { return layouts_; }
 
     // --- a machine on disk -------------------------------------------------------------------------------------------
 
@@ -127,10 +157,12 @@ public:
 
     log_position position() const noexcept { return at_; }
     const session_table& nodes() const noexcept { return tables_.nodes; }
+    std::uint32_t version() const noexcept { return kind_.version; }
     std::uint32_t version_reached() const noexcept { return tables_.versions.reached(); }
     const void* machine() const noexcept { return machine_->get(); }
     mark_state marks() const {
-        return {shapes_, is_window_empty() ? std::nullopt : std::optional(window_begin_), timers_};
+        return {shapes_, is_window_empty() ? std::nullopt : std::optional(window_begin_), timers_,
+                has_unhashed_ && compares_hashes()};
     }
     /// About the snapshot that this state was loaded from. Usually empty.
     const std::string& load_warning() const noexcept { return feeds_.warning; }
@@ -163,9 +195,14 @@ private:
     LOCKSTEP_DECL result<> apply_numbered(own_command& c, term of_entry, bool is_own);
     LOCKSTEP_DECL void apply_request(const machine_command& command, own_command& c);
     LOCKSTEP_DECL void run_machine(const machine_command& command, machine_answer& answer, bool is_wanted);
+    LOCKSTEP_DECL entry_outcome outcome_of_answer() const;
+    LOCKSTEP_DECL request_print print_of(const machine_command& command) const;
+    LOCKSTEP_DECL bool has_print() const noexcept;
+    LOCKSTEP_DECL std::optional<user_digest> digest() const;
+    LOCKSTEP_DECL void note_change(entry_outcome outcome);
     LOCKSTEP_DECL void end_window(applied_batch& out);
     LOCKSTEP_DECL shared_bytes encode_marks() const;
-    LOCKSTEP_DECL void load_marks(const shared_bytes& bytes);
+    LOCKSTEP_DECL void load_marks(const shared_bytes& bytes, std::uint32_t version);
     bool is_window_empty() const noexcept { return answers_ == std::uint64_t{0}; }
 
     machine_kind kind_;
@@ -186,6 +223,14 @@ private:
     timer_state timers_;
     detail::feed_notes feeds_;
     bool has_failed_ = false;
+
+    entry_outcome outcome_ = entry_outcome::nothing;
+    std::uint32_t command_version_ = 0;
+    log_index changed_at_;
+    bool has_unhashed_ = false;   ///< changes since the last state mark
+    std::vector<bool> replayed_;  ///< for each entry that replay() has applied, newest last: whether it had a command
+    std::size_t unlisted_ = 0;    ///< the newest of these, which apply() has yet to list
+    mutable std::shared_ptr<const layouts_by_version> layouts_ = std::make_shared<layouts_by_version>();
 
     // Of a machine on disk.
     std::string directory_;

@@ -5,6 +5,7 @@
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/cluster/machine/command_shape.hpp>
+#include <lockstep/raft/entry.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -18,6 +19,9 @@ struct log_mark {
     node_id member{};  ///< whose shapes these are; no_node in a mark that only ends a window
     command_shapes shapes{};
 };
+
+/// At this mark, the members also compare the hashes of their states.
+inline log_mark state_mark() { return {no_node, {{0, {}}}}; }
 
 inline void append_shapes(byte_buffer& to, const command_shapes& shapes) {
     append_le(to, static_cast<std::uint32_t>(shapes.size()));
@@ -55,6 +59,12 @@ inline std::optional<log_mark> decode_mark(byte_view entry) {
     log_mark mark{node_id(from.number<std::uint64_t>()), read_shapes(from)};
     if (!from.finished()) return std::nullopt;
     return mark;
+}
+
+inline bool is_state_mark(const raft::entry& e) {
+    if (e.kind != raft::entry_kind::command) return false;
+    const std::optional<log_mark> mark = decode_mark(e.data.view());
+    return mark && mark->member == no_node && !mark->shapes.empty();
 }
 
 }  // namespace lockstep

@@ -1,5 +1,5 @@
 // Proposes the marks of a node. A leader proposes the first one, and later ends each window
-// whose commands have waited too long for a digest. Every member tells its shapes until the log has them.
+// whose commands have waited too long for a digest, or for a hash of the state. Every member tells its shapes until the log has them.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -30,25 +30,31 @@ public:
             must_tell_ = state.shapes->lacks(member_.id(), gate_.own());
         }
         if (state.unchecked_after != state_.unchecked_after) end_window_at_ = never;
+        if (!state.lacks_hash) hash_at_ = never;
         state_ = std::move(state);
     }
     void leader_came() noexcept { tell_at_ = {}; }
 
     /// Whether this node will propose no mark unless a command comes.
-    bool is_settled() const { return !wants_to_tell() && !wants_to_end_window(); }
+    bool is_settled() const { return !wants_to_tell() && !wants_to_end_window() && !wants_hash(); }
 
-    /// Do not call while a snapshot is fetched.
-    void turn(time_point now) {
+    /// Do not call while a snapshot is fetched. `may_hash`: the members can afford to hash their states.
+    void turn(time_point now, bool may_hash) {
         if (gate_.refused_version() != 0 && !has_reported_) report_refusal();
         if (now >= tell_at_ && member_.leader() != no_node && wants_to_tell()) {
             tell_at_ = now + resend_after_;
             member_.propose({encode_mark({member_.id(), gate_.own()})});
         }
-        if (!wants_to_end_window()) return;
-        if (end_window_at_ == never) end_window_at_ = now + window_time_max_;
-        if (now < end_window_at_) return;
+        const auto is_due = [&](time_point& at) {
+            if (at == never) at = now + window_time_max_;
+            return now >= at;
+        };
+        const bool ends_window = wants_to_end_window() && is_due(end_window_at_);
+        const bool hashes = wants_hash() && (is_due(hash_at_) || ends_window) && may_hash;
+        if (!ends_window && !hashes) return;
         end_window_at_ = never;
-        member_.propose({encode_mark({})});
+        if (hashes) hash_at_ = never;
+        member_.propose({encode_mark(hashes ? state_mark() : log_mark{})});
     }
 
     /// The message of a failed machine, with the likely cause if that is a changed command.
@@ -59,9 +65,9 @@ public:
 
 private:
     bool wants_to_tell() const { return state_.shapes ? must_tell_ : member_.is_leader(); }
-    bool wants_to_end_window() const {
-        return state_.shapes && state_.unchecked_after && member_.is_leader() && !member_.core()->peers().empty();
-    }
+    bool leads_others() const { return state_.shapes && member_.is_leader() && !member_.core()->peers().empty(); }
+    bool wants_to_end_window() const { return state_.unchecked_after && leads_others(); }
+    bool wants_hash() const { return state_.lacks_hash && leads_others(); }
 
     void report_refusal() {
         has_reported_ = true;
@@ -78,6 +84,7 @@ private:
     bool has_reported_ = false;
     time_point tell_at_{};
     time_point end_window_at_ = never;
+    time_point hash_at_ = never;
 };
 
 }  // namespace lockstep

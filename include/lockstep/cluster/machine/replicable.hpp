@@ -162,14 +162,18 @@ public:
             return frozen(std::make_unique<decltype(machine_.snapshot())>(machine_.snapshot()));
         else return frozen(std::make_unique<M>(machine_));
     }
+    void save(byte_sink& to, std::uint32_t version) const override { write(to, machine_, version); }
     void load(byte_source& from, std::uint32_t version) override { archives::read_value(from, machine_, version); }
 
 private:
     template <class Copy>
     static frozen_machine frozen(std::unique_ptr<Copy> copy) {
-        return [kept = std::move(copy)](byte_sink& to, std::uint32_t version) {
-            archives::write_value(to, *kept, version);
-        };
+        return [kept = std::move(copy)](byte_sink& to, std::uint32_t version) { write(to, *kept, version); };
+    }
+    /// snapshot() may have listed the items of a hash table.
+    static void write(byte_sink& to, const auto& state, std::uint32_t version) {
+        if (takes_snapshots<M> && to.hasher()) to.hasher()->forget_order();
+        archives::write_value(to, state, version);
     }
 };
 
@@ -209,6 +213,22 @@ bool has_class_versions() {
            has_class_version<typename M::answer>();
 }
 
+/// A layout is unknown if serialize() throws in this version.
+template <replicable M>
+machine_layouts layouts_of(std::uint32_t version) {
+    const auto layout = [version](type_layout (*of)(std::uint32_t)) -> type_layout {
+        try {
+            return of(version);
+        } catch (...) {
+            return {};
+        }
+    };
+    machine_layouts all{layout(&archives::layout_of<typename M::command>),
+                        layout(&archives::layout_of<typename M::answer>)};
+    if constexpr (!stored_machine<M>) all.state = layout(&archives::layout_of<M>);
+    return all;
+}
+
 template <replicable M>
 machine_kind kind_of() {
     using command = typename M::command;
@@ -220,7 +240,13 @@ machine_kind kind_of() {
     kind.ignored_members = detail::ignored_members_of<M>(has_timers<M>);
     kind.shape = &archives::shape_archive::shape_of<command>;
     kind.keeps_to = &archives::shape_archive::keeps_to<command>;
-    if constexpr (!has_one_version<M>) kind.older_answer = &archives::without_loss<typename M::answer>;
+    if constexpr (!has_one_version<M>) {
+        kind.older_answer = &archives::without_loss<typename M::answer>;
+        kind.answer_in = &archives::rewritten<typename M::answer>;
+    }
+    kind.has_digest = detail::has_digest<M>;
+    kind.layouts = &layouts_of<M>;
+    if constexpr (!std::same_as<command, shared_bytes>) kind.rewrite_command = &archives::rewrite<command>;
     return kind;
 }
 

@@ -51,14 +51,14 @@ public:
     }
 
     /// Snapshots use the row of `no_node`, which is no member, for other numbers.
-    static void append_extra_row(byte_buffer& to, const command_shape& numbers) {
+    static void append_extra_row(byte_buffer& to, const command_shapes& numbers) {
         if (numbers.empty()) return;
         append_le(to, no_node.value);
-        append_shapes(to, {{0, numbers}});
+        append_shapes(to, numbers);
     }
-    command_shape take_extra_row() {
+    command_shapes take_extra_row() {
         auto row = told_.extract(no_node);
-        return row ? std::move(row.mapped()[0]) : command_shape();
+        return row ? std::move(row.mapped()) : command_shapes();
     }
 
 private:

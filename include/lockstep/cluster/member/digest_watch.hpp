@@ -44,7 +44,7 @@ public:
         digest_finding found{digests->second.at(self)};
         std::map<std::uint64_t, std::size_t> votes, trusted_votes;
         for (const auto& [node, theirs] : digests->second) {
-            if (theirs.digest == found.mine.digest) continue;
+            if (!differ(theirs, found.mine)) continue;
             found.differing[node] = theirs.loaded;
             if (!voters.contains(node)) continue;
             ++votes[theirs.digest];
@@ -57,6 +57,10 @@ public:
     }
 
 private:
+    static bool differ(const machine_digest& a, const machine_digest& b) noexcept {
+        return a.state && b.state ? states_differ(*a.state, *b.state) : a.digest != b.digest;
+    }
+
     std::map<log_index, std::map<node_id, machine_digest>> said_;
 };
 

@@ -43,11 +43,12 @@ public:
     /// Takes the digest of a member, which may be this one, and reports each peer that begins to differ. Returns
     /// nothing if the digest is known, or if all agree at its index.
     std::optional<digest_finding> compare(node_id from, const machine_digest& said) {
-        if (!is_member(from) || !digests_.say(from, said)) return std::nullopt;
+        digest_watch& watch = said.state ? states_ : digests_;
+        if (!is_member(from) || !watch.say(from, said)) return std::nullopt;
         if (from == member_.id() && repeats_verdict(said)) return digest_finding{said, {}, digest_verdict::outvoted};
         if (from == member_.id()) loaded_ = said.loaded;
         else if (peers_[from].differing_load != said.loaded) peers_[from].differing_load.reset();
-        auto found = digests_.compare(said.index, member_.id(), member_.members().voters());
+        auto found = watch.compare(said.index, member_.id(), member_.members().voters());
         if (!found) return found;
         if (first_difference_ == log_index{}) first_difference_ = said.index;
         for (const auto& [peer, loaded] : found->differing) {
@@ -84,10 +85,13 @@ public:
     /// A restarted peer has lost the state that differed.
     void connected(const hello& peer) {
         std::erase_if(peers_, [this](const auto& known) { return !is_member(known.first); });
-        if (peers_[peer.node].run == peer.run) return;
-        peers_[peer.node] = {peer.run, std::nullopt};
+        peer_state& known = peers_[peer.node];
+        known.takes_state_hashes = peer.log_format >= terms_log_format;
+        if (std::exchange(known.run, peer.run) == peer.run) return;
+        known.differing_load.reset();
         forks_.forget(peer.node);
     }
+    bool takes_state_hashes(node_id peer) const { return peers_.contains(peer) && peers_.at(peer).takes_state_hashes; }
 
     /// Takes the terms of a peer's standing report.
     void hear(node_id from, const std::vector<term_span>& terms) {
@@ -114,6 +118,7 @@ private:
     struct peer_state {
         std::uint64_t run = 0;
         std::optional<log_index> differing_load{};  ///< machine_digest::loaded of its state, if that has differed
+        bool takes_state_hashes = false;
     };
 
     bool is_member(node_id node) const { return member_.members().known().newest().members.contains(node); }
@@ -155,6 +160,7 @@ private:
     Member& member_;
     fork_watch& forks_;
     digest_watch digests_;
+    digest_watch states_;
     std::map<node_id, peer_state> peers_;
     log_index loaded_;  ///< of this node's newest digest
     log_index first_difference_;

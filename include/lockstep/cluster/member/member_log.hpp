@@ -26,6 +26,7 @@ public:
     log_index durable_index() const { return replica_ ? replica_->core().durable_index() : opened_.last_index; }
     log_index stored_index() const { return replica_ ? replica_->stored_index() : opened_.last_index; }
     log_index last_index() const { return replica_ ? replica_->core().last_index() : opened_.last_index; }
+    const recovered_log& opened() const noexcept { return opened_; }
     /// Whether the log, as it was opened, held this position or began at it.
     bool had(log_position at) const { return continues_from(opened_, at); }
 

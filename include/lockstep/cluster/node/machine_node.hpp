@@ -11,10 +11,12 @@
 #include <lockstep/cluster/machine/digest_judge.hpp>
 #include <lockstep/cluster/machine/machine_snapshots.hpp>
 #include <lockstep/cluster/machine/mark_proposer.hpp>
+#include <lockstep/cluster/machine/outcomes/outcome_keeper.hpp>
 #include <lockstep/cluster/machine/read_calls.hpp>
 #include <lockstep/cluster/machine/store_keeper.hpp>
 #include <lockstep/cluster/member/member.hpp>
 #include <lockstep/cluster/node/cluster_status.hpp>
+#include <lockstep/cluster/node/parts/checked_replay.hpp>
 #include <lockstep/cluster/node/parts/leadership_waits.hpp>
 #include <lockstep/cluster/node/parts/machine_opening.hpp>
 #include <lockstep/cluster/node/parts/machine_options.hpp>
@@ -75,6 +77,8 @@ public:
           store_(member_, machine_, keeper_, rt, tuning.commit_interval),
           marks_(member_, kind, tuning.window_time_max, tuning.resend_after), time_(member_, rt, kind),
           digests_(member_, machine_, rt, tuning.withhold_time_max),
+          outcomes_(machine_, rt, {fs, options_.directory, tuning.outcome_buffer_bytes}, tuning.hashing,
+                    [this](const machine_digest& hash) { digests_.share(hash); }),
           commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
           reads_(member_, machine_, rt, options_.reads_max,
                  options_.waits_max != 0 ? options_.waits_max : options_.reads_max) {
@@ -108,7 +112,9 @@ public:
         alive_.end();
         founding_.stop();
         start_.stop();
+        replay_.stop();
         rewind_.stop();
+        outcomes_.stop();
         commands_.stop();
         reads_.stop();
         time_.stop();
@@ -383,10 +389,15 @@ private:
             reads_.note_shown_with(notes_.shown_in(founding->cluster));
         rewind_.prepare(with, opened.snapshot, opened.writer());
         opening_.template begin<TakesStores>(std::move(with), opened.snapshot, opened.writer(),
-                                             [this](const member_start& ready) {
-                                                 can_read_ = !rewind_.is_due();
-                                                 member_.start(ready);
-                                             });
+                                             [this](const member_start& loaded) { replay(loaded); });
+    }
+
+    void replay(const member_start& with) {
+        const log_index last_kept = rewind_.is_due() ? options_.found_anew_at : member_.log().last_index();
+        replay_.begin(with, outcomes_.files(), last_kept, [this](const member_start& ready) {
+            can_read_ = !rewind_.is_due();
+            member_.start(ready);
+        });
     }
 
     /// A cluster has no purge, so dropped entries may stay on its disk.
@@ -413,6 +424,7 @@ private:
 
     void sync_machine() {
         member_.notes().finish(/*writes=*/true);
+        outcomes_.finish(machine_.stopped_state());
         if constexpr (TakesStores) machine_.finish();
     }
 
@@ -441,6 +453,7 @@ private:
             keeper_.applied(e.index, e.data.size());
             if (on_applied) on_applied(e);
         }
+        outcomes_.applied(batch, may_copy_state());
         member_.step(raft::input::applied{machine_.applied().index});
         follow(std::move(batch.marks), batch.version_reached);
         reads_.state_changed(batch.pushed_feeds);
@@ -499,6 +512,7 @@ private:
         member_.turn_soon();
     }
 
+    bool may_copy_state() const { return !keeper_.is_saving() && !needs_snapshot() && !machine_.is_installing(); }
     bool puts_off_applying() { return commands_.is_empty() && reads_.is_empty() && machine_.gathers(); }
 
     void turn() {
@@ -509,13 +523,13 @@ private:
             // Gathered entries precede the reads, so that gathering makes no read older.
             if (machine_.applied().index >= notes_.replay_end() && !machine_.has_gathered()) reads_.run_ready(now);
             meter_.batch_begins(now);
-            if (!puts_off_applying()) machine_.flush();
+            if (!puts_off_applying()) machine_.flush(outcomes_.after_batch());
         }
         if (outages_.turn(now)) outages_.look(now, {needs_snapshot(), machine_.busy_time()});
         if (outages_.has_lost_leader(now)) reads_.fail_without_leader();
         if (!member_.core()) return;
         if (!keeper_.is_catching_up() && !machine_.is_installing() && !machine_.is_lost()) {
-            marks_.turn(rt_.now());
+            marks_.turn(rt_.now(), outcomes_.may_ask_for_hash());
             commands_.turn(marks_.gate(), time_);
             time_.turn();
         }
@@ -524,10 +538,11 @@ private:
         const std::uint64_t former = std::exchange(needed_, needed);
         if (std::exchange(saved_, keeper_.count().compactions) != keeper_.count().compactions)
             keeper_.released(machine_.is_stored() ? former : needed);
-        keeper_.turn(needed);
+        if (!machine_.is_ahead() && !outcomes_.holds_copy()) keeper_.turn(needed);
+        if (!machine_.is_ahead()) outcomes_.turn(may_copy_state());
         digests_.turn();
         if constexpr (TakesStores)
-            if (!member_.life().stopped()) store_.turn();
+            if (!member_.life().stopped() && !machine_.is_ahead()) store_.turn();
     }
 
     cluster_options options_;
@@ -544,11 +559,13 @@ private:
     machine_type machine_;
     keeper_type keeper_;
     machine_opening<member_type, runtime_type, keeper_type> opening_{member_, machine_, keeper_};
+    checked_replay<member_type, runtime_type, file_system_type> replay_{member_, machine_};
     detail::machine_rewind<member_type, runtime_type, file_system_type, snapshots_type> rewind_;
     store_keeper<member_type, runtime_type, keeper_type> store_;
     mark_proposer<member_type> marks_;
     time_proposer<member_type, runtime_type> time_;
     digest_judge<member_type, runtime_type> digests_;
+    outcome_keeper<member_type, runtime_type, file_system_type> outcomes_;
     command_calls<member_type, runtime_type> commands_;
     read_calls<member_type, machine_type, runtime_type> reads_;
     cluster_event_feed<machine_node, runtime_type> events_{*this, rt_};

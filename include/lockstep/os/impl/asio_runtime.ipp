@@ -163,7 +163,7 @@ LOCKSTEP_DECL void asio_runtime::stop() {
     context_.stop();
 }
 
-LOCKSTEP_DECL time_point asio_runtime::now() const {
+LOCKSTEP_DECL time_point asio_runtime::job_clock() {
     return time_point(std::chrono::steady_clock::now().time_since_epoch());
 }
 

@@ -112,7 +112,7 @@ inline std::uint8_t version_of(const member_message& m) {
 
 /// Returns the lowest format version that can represent the message. Receivers reject the message in any other version.
 inline std::uint8_t version_of(const envelope_body& body) {
-    if (std::holds_alternative<machine_digest>(body)) return 5;
+    if (const auto* digest = std::get_if<machine_digest>(&body)) return digest->state ? 6 : 5;
     if (std::holds_alternative<holdings_query>(body) || std::holds_alternative<holdings_answer>(body)) return 5;
     if (const auto* change = std::get_if<member_message>(&body)) return version_of(*change);
     if (const auto* prepare = std::get_if<prepare_query>(&body)) return prepare->file.path.empty() ? 1 : 5;

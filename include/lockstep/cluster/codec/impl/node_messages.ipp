@@ -73,8 +73,16 @@ void serialize(Archive& ar, digest_report& d) {
     ar(d.index, d.digest);
 }
 template <class Archive>
-void serialize(Archive& ar, machine_digest& d) {
+void serialize(Archive& ar, state_hash& h) {
+    ar(h.values, h.order, h.unordered);
+}
+inline void save(codec::output_archive& ar, const machine_digest& d) {
     ar(d.index, d.digest, d.loaded);
+    if (d.state) ar(*d.state);
+}
+inline void load(codec::input_archive& ar, machine_digest& d) {
+    ar(d.index, d.digest, d.loaded);
+    if (ar.version() >= 6) ar(d.state.emplace());
 }
 namespace content {
 template <class Archive>

@@ -5,6 +5,7 @@
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/cluster/machine/archives.hpp>
 #include <lockstep/cluster/machine/command_format.hpp>
+#include <lockstep/cluster/machine/snapshot_extras.hpp>
 #include <lockstep/cluster/member/newer_format.hpp>
 
 #include <cereal/types/map.hpp>
@@ -37,6 +38,7 @@ LOCKSTEP_DECL storage_error machine_state::create() {
 }
 
 LOCKSTEP_DECL void machine_state::found(const std::set<node_id>& founders) {
+    if (at_.index != log_index{}) return;
     tables_.nodes = session_table(founders);
     tables_.versions.set_members(founders);
 }
@@ -74,7 +76,7 @@ LOCKSTEP_LAZY_DECL std::uint32_t machine_state::load_head(log_position at, byte_
     if (format != unmarked_snapshot_format) {
         shared_bytes marks;
         ar(marks);
-        load_marks(marks);
+        load_marks(marks, version);
     }
     return version;
 }
@@ -109,20 +111,116 @@ LOCKSTEP_DECL shared_bytes machine_state::encode_marks() const {
     append_le(bytes, answers_.value_or(0));
     timers_.time.append_to(bytes);
     shapes_->append_to(bytes);
-    shape_table::append_extra_row(bytes, feeds_.replaced_counts);
+    const machine_layouts& layouts = layouts_of(saved_version());
+    const snapshot_extras extras{feeds_.replaced_counts, layouts.state,
+                                 tables_.clients.size() == 0 ? type_layout() : layouts.answer,
+                                 tables_.clients.prints()};
+    shape_table::append_extra_row(bytes, extras.encode());
     return shared_bytes(std::move(bytes));
 }
 
-LOCKSTEP_DECL void machine_state::load_marks(const shared_bytes& bytes) {
+LOCKSTEP_DECL void machine_state::load_marks(const shared_bytes& bytes, std::uint32_t version) {
     byte_reader from(bytes.view());
     const auto hashed_by = from.number<std::uint32_t>();
     answers_ = from.number<std::uint64_t>();
     if (hashed_by == 0 || (hashed_by != kind_.version && !is_window_empty())) answers_.reset();
     timers_.time = logged_time::read(from);
     shape_table shapes = shape_table::read(from);
-    feeds_.replaced_counts = shapes.take_extra_row();
+    snapshot_extras extras = snapshot_extras::decode(shapes.take_extra_row());
     set_shapes(std::move(shapes));
     if (from.failed()) throw broken_pipe{errc::corrupt};
+    feeds_.replaced_counts = std::move(extras.replaced_counts);
+    tables_.clients.set_prints(extras.request_prints);
+    has_unhashed_ = !is_window_empty();
+
+    const machine_layouts& own = layouts_of(version);
+    std::string retyped = retyped_text("state", version, extras.state, own.state);
+    if (retyped.empty()) retyped = retyped_text("answer", version, extras.answer, own.answer);
+    if (!retyped.empty()) throw unfitting_bytes(retyped + retyped_advice);
+}
+
+// --- outcomes --------------------------------------------------------------------------------------------------------
+
+LOCKSTEP_DECL const machine_layouts& machine_state::layouts_of(std::uint32_t version) const {
+    if (const auto known = layouts_->find(version); known != layouts_->end()) return known->second;
+    layouts_by_version more = *layouts_;
+    more[version] = kind_.layouts ? kind_.layouts(version) : machine_layouts{};
+    layouts_ = std::make_shared<const layouts_by_version>(std::move(more));
+    return layouts_->at(version);
+}
+
+LOCKSTEP_DECL bool machine_state::has_print() const noexcept {
+    return machine_ && !has_failed_ && kind_.version >= version_reached() && (kind_.make || kind_.has_digest);
+}
+
+LOCKSTEP_DECL std::optional<user_digest> machine_state::digest() const {
+    return kind_.has_digest ? std::optional(user_digest{kind_.version, machine_->digest()}) : std::nullopt;
+}
+
+LOCKSTEP_DECL std::optional<state_print> machine_state::print(std::uint64_t bytes_max) const {
+    if (!has_print()) return std::nullopt;
+    try {
+        state_print made;
+        if (kind_.make) {
+            state_hasher hasher;
+            byte_sink to(hasher, bytes_max);
+            machine_->save(to, version_reached());
+            made.hash = hasher.finish();
+        }
+        made.digest = digest();
+        return made;
+    } catch (...) {
+        return std::nullopt;  // a snapshot or a digest will report the user's exception
+    }
+}
+
+LOCKSTEP_DECL frozen_print machine_state::freeze_print() const {
+    if (!has_print()) return {};
+    try {
+        return [copy = machine_->freeze(), of_user = digest(), version = version_reached()](
+                   const stop_flag& stop, std::uint64_t& bytes) -> std::optional<state_print> {
+            if (!copy) return state_print{.digest = of_user};
+            state_hasher hasher;
+            byte_sink to(hasher, std::numeric_limits<std::uint64_t>::max());
+            to.stop_at(stop);
+            if (run_guarded([&] { copy(to, version); }).code) return std::nullopt;
+            bytes = to.size();
+            return state_print{hasher.finish(), of_user};
+        };
+    } catch (...) {
+        return {};
+    }
+}
+
+LOCKSTEP_DECL entry_outcome machine_state::outcome_of_answer() const {
+    const auto outcome_of = [](byte_view answer) {
+        return std::max(entry_outcome::first_answer, entry_outcome{static_cast<std::uint32_t>(checksum(answer))});
+    };
+    if (kind_.version == version_reached()) return outcome_of(answer_.held());
+    entry_outcome older = entry_outcome::unknown;
+    if (kind_.version > version_reached() && kind_.answer_in)
+        run_guarded([&] {
+            const shared_bytes own = shared_bytes::copy_of(answer_.held());
+            older = outcome_of(kind_.answer_in(own, kind_.version, version_reached()).view());
+        });
+    return older;
+}
+
+/// A client that repeats a command may write its unordered containers in another order.
+LOCKSTEP_DECL request_print machine_state::print_of(const machine_command& command) const {
+    if (!kind_.rewrite_command) return {command.version, static_cast<std::uint32_t>(checksum(command.bytes.view()))};
+    state_hasher hasher;
+    byte_sink to(hasher, std::numeric_limits<std::uint64_t>::max());
+    if (run_guarded([&] { kind_.rewrite_command(command.bytes, command.version, to); }).code) return {};
+    const state_hash hash = hasher.finish();
+    return {command.version, static_cast<std::uint32_t>(hash.values ^ hash.order)};
+}
+
+/// Call while an entry is applied.
+LOCKSTEP_DECL void machine_state::note_change(entry_outcome outcome) {
+    outcome_ = outcome;
+    changed_at_ = at_.index + 1;
+    has_unhashed_ = true;
 }
 
 // --- a machine on disk -----------------------------------------------------------------------------------------------
@@ -190,16 +288,21 @@ LOCKSTEP_DECL checkpoint_rest machine_state::checkpoint(const std::string& direc
 LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entries, node_id self,
                                                  const stop_flag& stop) {
     applied_batch out;
-    std::erase_if(entries, [this](const raft::entry& e) { return e.index <= at_.index; });
+    std::erase_if(entries, [this](const raft::entry& e) { return e.index + unlisted_ <= at_.index; });
     out.own.reserve(entries.size());
+    out.outcomes.reserve(entries.size());
     std::size_t count = 0;
+    for (; count < entries.size() && unlisted_ != 0; ++count, --unlisted_)
+        if (replayed_[replayed_.size() - unlisted_]) ++commands_;
     result<> read;
     out.failure = run_guarded([&] {
         const detail::feed_notes::scope noting(feeds_);
         for (; count < entries.size() && !stop.load(std::memory_order_relaxed); ++count) {
             read = apply_entry(entries[count], self, out);
             if (!read) return;
+            out.outcomes.push_back(outcome_);
         }
+        if (kind_.version >= version_reached()) layouts_of(version_reached());
         if (kind_.has_time) timers_.due = machine_->next_due();
     });
     if (!read) out.failure = {read.error(), unreadable_entry_text(at_.index + 1, read.error())};
@@ -208,6 +311,7 @@ LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entrie
                              " of the Raft log, this node stops (" + out.failure.detail + ")";
     has_failed_ = out.failure.code.failed();
     entries.resize(count);
+    out.ends_at_state_mark = !has_failed_ && !out.outcomes.empty() && is_state_mark(entries.back());
     out.entries = std::move(entries);
     out.version_reached = version_reached();
     out.marks = marks();
@@ -216,13 +320,27 @@ LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entrie
     return out;
 }
 
+LOCKSTEP_DECL result<> machine_state::replay(const raft::entry& e) {
+    const detail::feed_notes::scope noting(feeds_);
+    applied_batch unused;
+    LOCKSTEP_TRY(apply_entry(e, no_node, unused));
+    if (kind_.has_time) timers_.due = machine_->next_due();
+    replayed_.push_back(std::exchange(commands_, 0) != 0);
+    ++unlisted_;
+    feeds_.pushed.clear();
+    return {};
+}
+
 /// Skipping a malformed command is safe, because every node skips it. Newer programs would apply one of a newer format.
 LOCKSTEP_DECL result<> machine_state::apply_entry(const raft::entry& e, node_id self, applied_batch& out) {
     LOCKSTEP_ASSERT(e.index == at_.index + 1);
+    outcome_ = entry_outcome::nothing;
+    command_version_ = 0;
     if (e.kind == raft::entry_kind::configuration) LOCKSTEP_TRY(apply_configuration(e));
     const bool has_mark = e.kind == raft::entry_kind::command && is_mark(e.data.view());
     if (has_mark) {
         apply_mark(decode_mark(e.data.view()).value_or(log_mark{}));
+        if (is_state_mark(e)) has_unhashed_ = false;
     } else if (e.kind == raft::entry_kind::command && is_time_entry(e.data.view())) {
         LOCKSTEP_TRY(apply_time(e));
     } else if (e.kind == raft::entry_kind::command) {
@@ -274,6 +392,7 @@ LOCKSTEP_DECL result<> machine_state::apply_time(const raft::entry& e) {
     timers_.is_overdue = false;
     if (!is_due()) return {};
     machine_->on_time(at);
+    note_change(entry_outcome::timer);
     timers_.is_overdue = is_due();
     if (answers_) answers_ = checksum({}, *answers_ + e.index.value);
     if (trial_.is_running()) trial_.on_time(at);
@@ -313,8 +432,12 @@ LOCKSTEP_DECL void machine_state::apply_request(const machine_command& command, 
     switch (clients.take(c.answer.index, command.request)) {
         case client_table::standing::next:
             run_machine(command, c.answer, /*is_wanted=*/true);
-            return clients.answered(command.request, c.answer);
+            return clients.answered(command.request, print_of(command), c.answer);
         case client_table::standing::repeated:
+            if (clients.last_print(command.request.client).contradicts(print_of(command))) {
+                c.error = errc::invalid_argument;
+                return;
+            }
             c.answer = clients.last_answer(command.request.client);
             // It came with the snapshot of an upgraded node. Any other error would deny that the command was applied.
             if (c.answer.version > kind_.version) c.error = errc::outcome_unknown;
@@ -327,7 +450,11 @@ LOCKSTEP_DECL void machine_state::apply_request(const machine_command& command, 
 LOCKSTEP_DECL void machine_state::run_machine(const machine_command& command, machine_answer& answer, bool is_wanted) {
     answer_.held().clear();
     const apply_context at{answer.index, timers_.time.now};
+    command_version_ = command.version;
+    layouts_of(command.version);
+    if (kind_.version >= version_reached()) layouts_of(version_reached());
     machine_->apply(at, command.bytes, command.version, answer_);
+    note_change(outcome_of_answer());
     ++commands_;
     if (answers_) answers_ = checksum(answer_.held(), *answers_ + answer.index.value);
     if (trial_.is_running()) trial_.apply(at, command, answer_.held());

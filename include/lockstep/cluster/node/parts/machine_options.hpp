@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/cluster/machine/mark_format.hpp>
+#include <lockstep/cluster/machine/outcomes/hash_budget.hpp>
 #include <lockstep/cluster/member/commands/command_origin.hpp>
 #include <lockstep/cluster/member/member_options.hpp>
 #include <lockstep/cluster/node/cluster_options.hpp>
@@ -9,6 +10,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 
 namespace lockstep {
 
@@ -35,6 +37,9 @@ struct machine_tuning {
     bool syncs_note = true;
 
     bool offers_rewind = true;  ///< the message of a failed machine advises `found_anew_at`
+
+    std::size_t outcome_buffer_bytes = 0;    ///< as in outcome_files
+    std::shared_ptr<hash_budget> hashing{};  ///< if null, the node has a budget of its own
 };
 
 /// Not the group of a `replicated`, so that the two kinds of node never share a log.
