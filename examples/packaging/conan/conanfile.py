@@ -18,7 +18,7 @@ class Lockstep(ConanFile):  # type: ignore[misc]
     license = "BSL-1.0"
     package_type = "header-library"
     settings: Any = "os", "arch", "compiler", "build_type"  # Conan replaces the names with an object
-    requires = "boost/[>=1.81 <2]", "cereal/[>=1.3 <2]", "openssl/[>=3 <4]", "xxhash/[>=0.8 <1]"
+    requires = "boost/[>=1.81 <2]", "cereal/[>=1.3 <2]", "openssl/[>=3 <5]", "xxhash/[>=0.8 <1]"
     generators = "CMakeDeps", "CMakeToolchain"
     no_copy_source = True
 
