@@ -392,6 +392,7 @@ void for_each_tunable(T& t, F f) {
     flag("gone-reports", t.policies.reports_gone);
     number("false-gone-one-in", t.policies.false_gone_one_in, 0, 1000);
     flag("local-accounts", t.servers.local_accounts);
+    flag("behind-proxy", t.network.behind_proxy);
 }
 
 /// Disables random faults.
@@ -440,6 +441,7 @@ inline clock_options first_clock(const world& w, const tunables& t, node_id node
 inline void make_legal(tunables& t) {
     // That model sends only to nodes that it can dial.
     if (t.readers != 0 || t.network.behind_firewall != 0) t.messages = false;
+    if (t.network.behind_proxy) t.messages = false;        // it has no connections to accept
     if (t.messages) t.node.rest_after = duration::zero();  // that model loses frames without a broken connection
     if (!t.state_apart) t.state_disk = false;
     auto& raft = t.node.raft;

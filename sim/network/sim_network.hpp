@@ -73,6 +73,7 @@ struct network_options {
     std::uint64_t corrupted_one_in = 0;             ///< odds that a delivery has a bit flip undetected by TCP; 0: never
     std::size_t window_max = std::size_t{4} << 20;  ///< bytes of one connection on a slow link
     std::uint64_t behind_firewall = 0;              ///< the machine that no other can dial; 0: none
+    bool behind_proxy = false;                      ///< where nobody listens, a connection is accepted and then closed
 };
 
 struct network_counts {

@@ -69,6 +69,19 @@ TEST_CASE("simulated streams conform to secure_streams") {
     CHECK(testing::check_secure_streams<two_nodes>(std::uint64_t{1}) == std::vector<std::string>{});
 }
 
+TEST_CASE("behind a proxy, a port without a listener accepts a connection and closes it") {
+    connected c;
+    c.network.options().behind_proxy = true;
+    c.listener().stop_listening();
+    c.here = nullptr;
+    c.dialler().connect(c.address(), [&](result<std::shared_ptr<sim_stream>> s) { c.here = s.value(); });
+    REQUIRE(c.drive([&] { return c.here != nullptr; }, 1s));
+    c.write(c.here, "hello");
+    c.read(c.here);
+    REQUIRE(c.drive([&] { return c.outcome && c.written; }, 1s));
+    CHECK(c.outcome->error() == errc::end_of_stream);
+}
+
 TEST_CASE("a cut link stalls a stream, and mending it lets the bytes through") {
     connected c;
     c.read(c.there);

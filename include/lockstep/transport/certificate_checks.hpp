@@ -5,6 +5,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/transport/admission.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <set>
@@ -49,8 +50,16 @@ std::optional<refusal_reason> judge_certificate(const Stream& stream, const hell
 inline constexpr const char* no_certificate_cause = "it shows no certificate. Give all nodes the option certificates";
 
 inline std::string host_text(const std::string& address) { return address.substr(0, address.rfind(':')); }
+/// OpenSSL ignores a wildcard with only one label behind it, and charts for Kubernetes issue such names.
+inline std::string wildcard_hint(const std::string& address) {
+    std::string host = host_text(address);
+    if (host.ends_with('.')) host.pop_back();
+    if (std::ranges::count(host, '.') != 1 || host.starts_with('[')) return {};
+    return ". The wildcard *" + host.substr(host.find('.')) + " does not count: it needs two labels behind the star";
+}
 inline std::string other_host_cause(const std::string& address) {
-    return "its certificate does not name the host " + host_text(address) + " in its subjectAltName";
+    return "its certificate does not name the host " + host_text(address) + " in its subjectAltName" +
+           wildcard_hint(address);
 }
 
 /// Both nodes dial again and again, and meet the same cause each time. The operator is told of it once.

@@ -89,6 +89,7 @@ public:
         if (same_end && is_up()) addresses_.answered_at(address());
         keyed_ = hub_->peers.keyed;
         if (same_end && (!is_up() || talk_->ends().peer.log_format >= hub_->peers.log_format_min)) return;
+        if (!same_end) has_shaken_hands_ = false;
         stop();
         state_ = state::waiting;
         dial_now();
@@ -157,7 +158,9 @@ private:
 
     /// If the peer is down or unreachable, just retries. Reports errors that the operator must fix.
     void connect_failed(error_code error) {
-        const bool no_tls = is_proven() && (error == errc::end_of_stream || error == errc::corrupt);
+        // A node without TLS closes the connection, but so does a proxy whose node is dead.
+        const bool may_lack_tls = error == errc::end_of_stream && !has_shaken_hands_;
+        const bool no_tls = is_proven() && (may_lack_tls || error == errc::corrupt);
         handshakes_failed_ = no_tls ? handshakes_failed_ + 1 : 0;
         if constexpr (certified_streams<ByteStreams>) {
             if (ByteStreams::is_certificate_error(error))
@@ -165,13 +168,19 @@ private:
             if (hub_->is_certified && handshakes_failed_ >= handshakes_failed_max)
                 return refuse_certificate(no_certificate_cause);
         }
-        retry(error.message());
+        retry(error == errc::end_of_stream ? has_ended : error.message());
         if (handshakes_failed_ >= handshakes_failed_max) hub_->problem(describe_no_tls(peer_));
         else if (error == errc::address_invalid || error == errc::address_unavailable ||
                  error == errc::host_not_found || error == errc::too_many_open_files)
             hub_->problem("cannot reach node " + std::to_string(peer_.node.value) + " at " + peer_.address + ": " +
                           error.message());
-        else if (error == errc::connection_refused) report_if_missed();
+        else if (error == errc::connection_refused || is_hang_up(error)) report_if_missed();
+    }
+
+    /// A proxy accepts a connection even if its node is dead, and then ends or resets it (moby issue 16976). So that
+    /// counts as a refusal, unless the peer has answered.
+    static bool is_hang_up(const error_code& error) {
+        return error == errc::end_of_stream || error == errc::connection_lost;
     }
 
     /// A peer that has dialled this node meanwhile is alive. Only the way to it is blocked.
@@ -183,6 +192,7 @@ private:
     /// The hello reveals this node's ids, so only the listed key or host may read it.
     void check_key(std::shared_ptr<stream> connected) {
         handshakes_failed_ = 0;
+        has_shaken_hands_ = is_proven();
         if constexpr (secure_streams<ByteStreams>) {
             if (!is_listed(hub_->peers, peer_.node, connected->peer_key())) return give_up(describe_other_key(peer_));
         }
@@ -201,7 +211,8 @@ private:
         const std::vector<std::string> own = addresses_of(hub_->peers, hub_->self.node);
         const bool names_host = why.reason == refusal_reason::wrong_host && !own.empty();
         explain(hub_->self.node, "it refuses the certificate of this node",
-                describe(why, hub_->self, peer_) + (names_host ? " " + host_text(own.front()) : ""));
+                describe(why, hub_->self, peer_) +
+                    (names_host ? " " + host_text(own.front()) + wildcard_hint(own.front()) : ""));
     }
     /// Like give_up(), for a problem with the certificate of `node`.
     void explain(node_id node, const std::string& cause, std::string problem) {
@@ -334,12 +345,14 @@ private:
         if (hub_->is_certified && !talk_ && error == errc::permission_denied)
             return retry("it refuses the certificate of this node");
         const auto ended = talk_;
+        const bool is_refusal = is_hang_up(error) && !is_proven() && !connection_->has_received();
         const bool foreign = is_malformed(error);
         if (foreign) ++hub_->counters.malformed;
-        retry(error == errc::timed_out ? "it has stopped answering" : "the connection has ended");
+        retry(error == errc::timed_out ? "it has stopped answering" : has_ended);
         if (foreign)
             hub_->problem("invalid answer from node " + std::to_string(peer_.node.value) + " at " + peer_.address +
                           ": " + error.message() + ". Is another program listening there?");
+        if (is_refusal) report_if_missed();
         if (ended && !hub_->stopped) hub_->broke(ended->ends());
     }
 
@@ -361,6 +374,7 @@ private:
         if (const auto old = std::exchange(talk_, nullptr)) old->end();
     }
 
+    static constexpr const char* has_ended = "the connection has ended";
     /// A peer that stops can end one TLS handshake. This many failures in a row are reported.
     static constexpr std::size_t handshakes_failed_max = 3;
     /// At rest, attempts are this many of the longest back-offs apart.
@@ -382,6 +396,7 @@ private:
     bool is_explained_ = false;
     bool is_missed_ = false;  ///< see look_for_peer()
     time_point look_again_at_ = time_point::min();
+    bool has_shaken_hands_ = false;  ///< the peer's address has completed a TLS handshake
     std::size_t handshakes_failed_ = 0;
     std::uint64_t attempt_ = 0;  ///< callbacks of earlier attempts are ignored
     std::shared_ptr<framed_stream<stream>> connection_;

@@ -157,6 +157,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "refusing-disks",
                                           "disks-without-xattrs",
                                           "behind-firewall",
+                                          "behind-proxy",
                                           "certificates",
                                           "gone-reports",
                                           "false-gone-one-in",

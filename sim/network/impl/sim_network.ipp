@@ -97,8 +97,13 @@ LOCKSTEP_DECL void sim_network::shake_hands(const connection_ptr& c, const std::
     }
     const duration back = links_.delay();
     if (!listening) {
-        world_.after(back, trace_kind::network, caller, c->number,
-                     [answer] { answer(make_error_code(errc::connection_refused)); });
+        error_code failed = options_.behind_proxy ? errc::end_of_stream : errc::connection_refused;
+        // Without a TLS handshake, only the first read or write notices that a proxy has closed the connection.
+        if (options_.behind_proxy && c->ends[0].key.empty()) {
+            c->ends[0].open = true;
+            c->ends[0].broken = std::exchange(failed, {});
+        }
+        world_.after(back, trace_kind::network, caller, c->number, [answer, failed] { answer(failed); });
         return;
     }
     c->ends[1].who = found->second.who;

@@ -90,7 +90,7 @@ LOCKSTEP_DECL std::string describe_other_key(const peer_address& peer) {
 
 LOCKSTEP_DECL std::string describe_no_tls(const peer_address& peer) {
     return detail::name_of(peer.node) + " at " + peer.address +
-           " does not answer encrypted connections: check that address, and that the node has its key";
+           " does not answer encrypted connections: check that it runs at that address, and that the node has its key";
 }
 
 LOCKSTEP_DECL std::string describe_old_format(const hello& peer, const peer_list& list) {
