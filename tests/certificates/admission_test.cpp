@@ -27,13 +27,16 @@ struct certified_pair {
         tls_streams& streams = machines.try_emplace(id, runtime).first->second;
         node.link = std::make_unique<transport_type>(runtime, streams, stream_transport_options{.back_off_max = 50ms});
         if (!names.empty()) {
-            REQUIRE(!streams.use_certificates(renew(id, {names}), [](const report&) {}).code);
+            const auto tell = [this](const report& r) { told.push_back(r.text); };
+            REQUIRE(!streams.use_certificates(renew(id, {names}), tell).code);
             node.link->require_certificates();
         }
         list.other_addresses[node_id(id)] = id == 1 ? first.address : second.address;
         node.link->set_peers(list);
         const hello self{node_id(id), disk_id::from(id, id), cluster_id::from(1, 1), newest_log_format, id};
-        REQUIRE(node.link->start(self, list.other_addresses[node_id(id)], {}, node.callbacks()));
+        transport_callbacks callbacks = node.callbacks();
+        callbacks.gone = [this](node_id peer) { gone.push_back(peer); };
+        REQUIRE(node.link->start(self, list.other_addresses[node_id(id)], {}, std::move(callbacks)));
     }
     void start_first(peer_list list) { start(one, 1, right, std::move(list)); }
     void start_second(const std::string& names) { start(two, 2, names, listing(first)); }
@@ -53,6 +56,12 @@ struct certified_pair {
         return list;
     }
 
+    void restart_second() {
+        two.link.reset();
+        machines.erase(2);
+        start_second(right);
+    }
+
     template <class Predicate>
     bool soon(Predicate holds) {
         return drive(runtime, holds, 20s);
@@ -68,6 +77,8 @@ struct certified_pair {
     certified root = certified::authority("root");
     peer_address first{node_id(1), free_address()}, second{node_id(2), free_address()};
     std::string right = "IP:" + ip_of(first.address);
+    std::vector<std::string> told;  ///< about the files of both nodes
+    std::vector<node_id> gone;
     asio_runtime runtime;
     std::map<std::uint64_t, tls_streams> machines;
     end one, two;
@@ -137,4 +148,52 @@ TEST_CASE_METHOD(certified_pair, "the connections of a peer end if it is no long
     one.link->set_peers(listing({second.node, ""}));
     CHECK(!one.reaches(2));
     CHECK(!one.reaches(2, channel::bulk));
+}
+
+TEST_CASE_METHOD(certified_pair, "a peer that restarts after a renewal for another host is not cut off") {
+    const bool knows_address = GENERATE(true, false);
+    start_first(listing(second));
+    if (!knows_address) one.link->set_peers(listing(second));
+    start_second(right);
+    if (!knows_address) REQUIRE(soon([&] { return one.reaches(2); }));
+    renew(1, {GENERATE("", "DNS:another.example")});
+    restart_second();
+    CHECK(soon([&] { return two.reaches(1); }));
+    CHECK(two.problems.empty());
+}
+
+TEST_CASE_METHOD(certified_pair, "a node whose files change to another authority reaches peers with either") {
+    start_first(listing(second));
+    certified other = std::exchange(root, certified::authority("next"));
+    renew(1, {right});
+    if (GENERATE(true, false)) std::swap(root, other);
+    start_second(right);
+    CHECK(soon([&] { return two.reaches(1) && two.reaches(1, channel::bulk); }));
+    CHECK(std::ranges::count_if(told, [](const auto& text) { return text.contains("has changed together"); }) == 1);
+}
+
+TEST_CASE("the refusal of a host with two labels explains that no wildcard fits it") {
+    CHECK(framing::other_host_cause("bank-1.bank:7101").contains("The wildcard *.bank does not count"));
+    for (const char* address : {"bank:1", "bank-1.bank.svc:1", "10.0.0.1:1", "[::1]:1"})
+        CHECK(framing::other_host_cause(address).ends_with("subjectAltName"));
+}
+
+TEST_CASE_METHOD(certified_pair, "a dead peer behind a proxy is gone, and its certificate is not blamed") {
+    const std::string names = GENERATE(true, false) ? right : "";
+    start(one, 1, names, listing(second));
+    start_second(names);
+    REQUIRE(soon([&] { return one.link->reached_at(second.node) == second.address; }));
+    two.link.reset();
+
+    asio_streams proxy(runtime);
+    std::array<std::byte, 4096> request{};
+    std::vector<std::shared_ptr<asio_stream>> accepted;
+    const bool resets = GENERATE(true, false);  // by closing with unread bytes
+    REQUIRE(proxy.listen(second.address, [&](const std::shared_ptr<asio_stream>& s) {
+        accepted.push_back(s);
+        s->read(std::span(request).first(resets ? 1 : request.size()), [end = s.get()](auto) { end->close(); });
+    }));
+    REQUIRE(soon([&] { return accepted.size() > 5; }));
+    CHECK(gone == std::vector{second.node});
+    CHECK(one.problems.empty());
 }

@@ -26,11 +26,21 @@ struct certificate_terms {
 /// A certificate and its key. Any of them can issue others.
 class certified {
 public:
-    static certified authority(const std::string& name) { return {nullptr, {.common_name = name}, true}; }
+    static certified authority(const std::string& name, std::chrono::seconds ends_in = std::chrono::days(3650)) {
+        return {nullptr, {.ends_in = ends_in, .common_name = name}, true};
+    }
     certified intermediate(std::chrono::seconds ends_in = std::chrono::days(90)) const {
         return {this, {.ends_in = ends_in, .common_name = "an intermediate"}, true};
     }
     certified issue(const certificate_terms& terms) const { return {this, terms, false}; }
+
+    /// The certificate of an authority once more, with another end.
+    std::string prolonged_pem(std::chrono::seconds ends_in) const {
+        const lockstep::detail::openssl_ptr<X509> copy(X509_dup(certificate_.get()));
+        X509_gmtime_adj(X509_getm_notAfter(copy.get()), ends_in.count());
+        LOCKSTEP_ASSERT(X509_sign(copy.get(), key_.get(), EVP_sha256()) > 0);
+        return written([&](BIO* to) { return PEM_write_bio_X509(to, copy.get()); });
+    }
 
     std::string pem() const {
         return written([this](BIO* to) { return PEM_write_bio_X509(to, certificate_.get()); });

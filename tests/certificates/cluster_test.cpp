@@ -144,6 +144,14 @@ TEST_CASE_METHOD(certified_nodes, "a certificate for another host gets nothing b
     CHECK(count(3, "does not name") == 1);
 }
 
+TEST_CASE_METHOD(certified_nodes, "a renewal for another host is not used, so a peer can restart") {
+    found();
+    for (const std::uint64_t id : {1U, 2U}) issue(id, {"DNS:another.example"});
+    start(3);
+    CHECK(write(3) == 4);
+    CHECK(reports_soon(1, "lacks the host " + host()));
+}
+
 TEST_CASE_METHOD(certified_nodes, "a node with an expired certificate joins once that is renewed") {
     start(1);
     start(2);

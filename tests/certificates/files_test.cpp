@@ -8,6 +8,7 @@
 #include <tests/os/temporary_directory.hpp>
 
 #include <filesystem>
+#include <format>
 #include <optional>
 #include <vector>
 
@@ -222,4 +223,80 @@ TEST_CASE_METHOD(certified_ends, "without any connection, an expiry and a lastin
     pause(2500ms);
     CHECK(complaints() == complaint_list{"the certificate " + files.certificate + " has expired",
                                          files.key + ": not found. The last good files stay in use"});
+}
+
+TEST_CASE_METHOD(certified_ends, "the expiry counts the whole chain, and an issuer that was prolonged") {
+    root = certified::authority("root", days(10));
+    const certified middle = root.intermediate(days(20));
+    const certificate_files files = install(directory("a"), root.pem(), middle.issue({}), middle.pem());
+    start(files, usual("b"));
+    const auto days_left = [this] { return std::chrono::round<days>(listener.certificate_expiry()).count(); };
+    CHECK(days_left() == 10);
+    const std::string day = std::format("{:%F}", std::chrono::system_clock::now() + listener.certificate_expiry());
+    CHECK(reports.back().text.contains("valid until " + day));
+    write_pem(files.authority, root.pem() + root.prolonged_pem(days(30)));
+    CHECK(days_left() == 20);
+    write_pem(files.authority, root.prolonged_pem(days(15)) + root.pem());
+    CHECK(days_left() == 15);
+}
+
+TEST_CASE_METHOD(certified_ends, "a renewal must keep the host, and may drop any other name") {
+    const certificate_files files = usual("a", {"DNS:a.example,DNS:spare"});
+    start(files, usual("b"));
+    const std::string own = GENERATE("a.example:1", "", "0.0.0.0:1", "inside:1");
+    const bool is_listed = own == "a.example:1";
+    listener.set_own_address(own);
+    listener.note_admission();
+    for (const char* names : {"", "DNS:another", is_listed ? "DNS:spare" : "IP:10.0.0.1"}) {
+        usual("a", {names});
+        CHECK(shows("a.example"));
+    }
+    CHECK(complaints() == complaint_list{"the certificate " + files.certificate + " lacks the host " +
+                                         (is_listed ? "a.example" : "that the peers know") +
+                                         " in its subjectAltName. The last good files stay in use"});
+    usual("a", {"DNS:new,DNS:a.example"});
+    CHECK(shows("new"));
+}
+
+TEST_CASE_METHOD(certified_ends, "a start without the own host is an error, unless a peer admits the node") {
+    start(usual("a", {"DNS:another"}), usual("b"));
+    listener.set_own_address("a.example:1");
+    complaint_list of_admitted;
+    tls_streams admitted(runtime);
+    const auto tell = [&](const report& r) {
+        if (r.severity != report::level::info) of_admitted.push_back(r.text);
+    };
+    REQUIRE(!admitted.use_certificates(usual("c"), tell).code);
+    admitted.set_own_address("inside:1");
+    admitted.note_admission();
+
+    REQUIRE(drive(runtime, [&] { return !complaints().empty(); }, 20s));
+    CHECK(complaints()[0].contains("lacks the host a.example"));
+    usual("a");
+    CHECK(shows("a.example"));
+    pause(100ms);
+    CHECK(of_admitted.empty());
+}
+
+TEST_CASE_METHOD(certified_ends, "an authority that refuses the own certificate does not replace one that accepts it") {
+    const certificate_files files = usual("a");
+    start(files, usual("b"));
+    write_pem(files.authority, certified::authority("another").pem());
+    CHECK(shows("a.example"));
+    REQUIRE(complaints().size() == 1);
+    CHECK(complaints()[0].starts_with("by the authority " + files.authority));
+}
+
+TEST_CASE_METHOD(certified_ends, "a change of the authority in three steps is silent, and ends the old trust") {
+    const certificate_files files = usual("a");
+    start(files, usual("b"));
+    const certified next = certified::authority("next");
+    write_pem(files.authority, root.pem() + next.pem());
+    CHECK(shows("a.example"));
+    install(directory("a"), root.pem() + next.pem(), next.issue({"DNS:a.example"}));
+    CHECK(!shows("a.example"));
+    write_pem(files.authority, next.pem());
+    install(directory("b"), root.pem() + next.pem(), root.issue({}));
+    CHECK(tls_streams::is_certificate_error(meet().acceptor));
+    CHECK(complaints().empty());
 }

@@ -89,8 +89,13 @@ public:
     /// gets lines for the operator, perhaps inside a call, and must not call this object. Precondition: called once.
     LOCKSTEP_DECL certificate_fault use_certificates(const certificate_files& files,
                                                      unique_function<void(const report&)> tell);
-    /// Precondition: use_certificates() has succeeded.
+    /// Counts the certificate's issuers too. Precondition: use_certificates() has succeeded.
     LOCKSTEP_DECL std::chrono::seconds certificate_expiry();
+    /// The address that the peers check this end's certificate against, or nothing. A certificate that lacks its host
+    /// does not replace one that names it. Has no effect without certificates, like note_admission().
+    LOCKSTEP_DECL void set_own_address(const std::string& address);
+    /// Call when a peer has admitted this end. If the peers know it by another address, a renewal must then keep a host.
+    LOCKSTEP_DECL void note_admission();
     /// Whether connect_secure() has refused the other end's certificate. The message continues "its certificate".
     LOCKSTEP_DECL static bool is_certificate_error(const error_code& error);
 
@@ -104,7 +109,11 @@ private:
 
     LOCKSTEP_DECL std::shared_ptr<const detail::tls_identity> identity_for_stream();
     LOCKSTEP_DECL void watch_certificates();
-    LOCKSTEP_DECL void begin_handshake(std::shared_ptr<asio_stream> tcp, connected_handler connected);
+    /// A null `identity` stands for the present one.
+    LOCKSTEP_DECL void connect_as(std::shared_ptr<const detail::tls_identity> identity, const std::string& address,
+                                  connected_handler connected);
+    LOCKSTEP_DECL void begin_handshake(const detail::tls_identity& identity, std::shared_ptr<asio_stream> tcp,
+                                       connected_handler connected);
     LOCKSTEP_DECL void end_handshake(std::uint64_t number, error_code error);
 
     asio_runtime& runtime_;

@@ -58,13 +58,17 @@ public:
         hub_->self = self;
         hub_->callbacks = completed(std::move(callbacks));
         // Capturing `this` is safe: these callbacks never run after stop(), which the destructor calls.
-        hub_->opened = [this](const framing::link_ends& ends) { opened(ends); };
+        hub_->opened = [this](const framing::link_ends& ends) {
+            if constexpr (requires { streams_.note_admission(); }) streams_.note_admission();
+            opened(ends);
+        };
         hub_->broke = [this](const framing::link_ends& ends) { broke(ends); };
         hub_->is_served = [this](node_id peer, channel on) { return is_connected(peer, on); };
         hub_->rival_of = [this](const hello& peer) { return rival_of(peer); };
         hub_->make_way_for = [this](const hello& peer) { acceptor_->make_way_for(peer); };
         hub_->round_trip_to = [this](node_id peer) { return round_trip(peer); };
         acceptor_ = std::move(accepts);
+        tell_own_address();
         add_links();
         return {};
     }
@@ -77,6 +81,7 @@ public:
         hub_->causes.peers_changed(hub_->peers, hub_->self.node);
         peers_set_ = true;
         if (!acceptor_ || hub_->stopped) return;
+        tell_own_address();
         const std::vector<framing::link_ends> before = routes();
         acceptor_->peers_changed();
         update_links();
@@ -218,6 +223,14 @@ private:
 
     result<> listen_for(const std::shared_ptr<acceptor>& accepts, const std::string& address) {
         return streams_.listen(address, [accepts](std::shared_ptr<stream> s) { accepts->accept(std::move(s)); });
+    }
+
+    /// Lets the streams judge this node's certificate as the peers will.
+    void tell_own_address() {
+        if constexpr (requires { streams_.set_own_address(std::string()); }) {
+            const std::vector<std::string> own = framing::addresses_of(hub_->peers, hub_->self.node);
+            streams_.set_own_address(own.empty() ? std::string() : own.front());
+        }
     }
 
     conversation* find(node_id peer, channel on, bool is_dialled) const {

@@ -235,7 +235,8 @@ public:
                 list.given_addresses[peer.node] = given->second;
         for (const auto& [node, address] : given_)
             if (!kind_of(node)) list.other_addresses[node] = address;
-        list.other_addresses[own_.node] = address_of(own_.node);
+        // A newcomer does not know yet under which address it will be added.
+        if (listed_kind(own_.node)) list.other_addresses[own_.node] = address_of(own_.node);
         // A machine that was set up again has the address of the member that it replaces. That member is not dialled.
         for (auto peer = list.peers.begin(); peer != list.peers.end(); ++peer) {
             const auto has_it = [&](const peer_address& newer) { return newer.address == peer->address; };

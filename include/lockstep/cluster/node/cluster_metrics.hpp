@@ -29,7 +29,7 @@ struct cluster_metrics {
     cluster_status status{};
     std::optional<group_id> group{};  ///< set on a group_host; the text has it as a label
     std::uint64_t waits_pending = 0;  ///< calls of async_wait() and async_follow()
-    /// With the option `certificates`: the time until the certificate in use ends. Negative once it has expired.
+    /// With the option `certificates`: the time until the certificate in use, or an issuer, ends. Then it is negative.
     std::optional<std::chrono::seconds> certificate_expiry{};
 };
 
@@ -57,7 +57,7 @@ inline void write_library_version(metrics_writer& out) {
 }
 
 inline void write_certificate_expiry(metrics_writer& out, const std::optional<std::chrono::seconds>& left) {
-    if (left) out.gauge("certificate_expiry_seconds", "Time until the certificate in use ends.", *left);
+    if (left) out.gauge("certificate_expiry_seconds", "Time until the certificate or one of its issuers ends.", *left);
 }
 
 inline void write_member(metrics_writer& out, const cluster_metrics& m) {

@@ -19,6 +19,7 @@ namespace lockstep::detail {
 struct openssl_deleter {
     void operator()(BIO* p) const noexcept { BIO_free(p); }
     void operator()(EVP_PKEY* p) const noexcept { EVP_PKEY_free(p); }
+    void operator()(GENERAL_NAMES* p) const noexcept { GENERAL_NAMES_free(p); }
     void operator()(X509* p) const noexcept { X509_free(p); }
     void operator()(X509_NAME* p) const noexcept { X509_NAME_free(p); }
     void operator()(X509_STORE* p) const noexcept { X509_STORE_free(p); }

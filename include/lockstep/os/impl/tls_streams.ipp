@@ -85,6 +85,14 @@ LOCKSTEP_DECL std::chrono::seconds tls_streams::certificate_expiry() {
     return certificates_->expiry();
 }
 
+LOCKSTEP_DECL void tls_streams::set_own_address(const std::string& address) {
+    if (certificates_) certificates_->set_host(can_dial(address) ? split_address(address)->host : std::string());
+}
+
+LOCKSTEP_DECL void tls_streams::note_admission() {
+    if (certificates_) certificates_->note_admission();
+}
+
 LOCKSTEP_DECL bool tls_streams::is_certificate_error(const error_code& error) {
     return error.category() == detail::certificate_errors();
 }
@@ -125,20 +133,36 @@ LOCKSTEP_DECL void tls_streams::connect(const std::string& address, connected_ha
 
 LOCKSTEP_DECL void tls_streams::connect_secure(const std::string& address, connected_handler connected) {
     LOCKSTEP_ASSERT(identity_ || certificates_);
-    tcp_.connect(address, [this, connected = std::move(connected)](result<std::shared_ptr<asio_stream>> tcp) mutable {
-        if (tcp) begin_handshake(std::move(*tcp), std::move(connected));
-        else connected(tcp.error());
+    using outcome = result<std::shared_ptr<stream>>;
+    connect_as(nullptr, address, [this, address, connected = std::move(connected)](outcome first) mutable {
+        const bool may_have_former_files = is_certificate_error(first.error()) && certificates_->former_identity();
+        if (!may_have_former_files) return connected(std::move(first));
+        connect_as(certificates_->former_identity(), address,
+                   [refusal = first.error(), connected = std::move(connected)](outcome second) {
+                       connected(second ? std::move(second) : outcome(refusal));
+                   });
     });
 }
 
-LOCKSTEP_DECL void tls_streams::begin_handshake(std::shared_ptr<asio_stream> tcp, connected_handler connected) {
+LOCKSTEP_DECL void tls_streams::connect_as(std::shared_ptr<const detail::tls_identity> identity,
+                                           const std::string& address, connected_handler connected) {
+    tcp_.connect(address, [this, identity = std::move(identity),
+                           connected = std::move(connected)](result<std::shared_ptr<asio_stream>> tcp) mutable {
+        if (!tcp) return connected(tcp.error());
+        if (!identity) identity = identity_for_stream();
+        begin_handshake(*identity, std::move(*tcp), std::move(connected));
+    });
+}
+
+LOCKSTEP_DECL void tls_streams::begin_handshake(const detail::tls_identity& identity, std::shared_ptr<asio_stream> tcp,
+                                                connected_handler connected) {
     const std::uint64_t number = ++last_handshake_;
     const auto connection =
         std::make_shared<detail::tls_connection>(runtime_, std::move(tcp), options_.records_per_key);
     const timer_id deadline = runtime_.schedule(runtime_.now() + options_.handshake_timeout,
                                                 [this, number] { end_handshake(number, errc::timed_out); });
     handshakes_.emplace(number, handshake{std::make_shared<stream>(connection), deadline, std::move(connected)});
-    connection->dial(*identity_for_stream(), [this, number](error_code error) { end_handshake(number, error); });
+    connection->dial(identity, [this, number](error_code error) { end_handshake(number, error); });
 }
 
 LOCKSTEP_DECL void tls_streams::end_handshake(std::uint64_t number, error_code error) {
