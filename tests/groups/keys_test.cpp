@@ -70,6 +70,8 @@ TEST_CASE("hosts with certificates link without keys, unless one names another h
     cluster_options with_own = net.options(2);
     with_own.certificates = options_naming(2, "IP:" + ip).certificates;
     add_line(net.at(2, 1), "after the renewal");
+    options_naming(1, "DNS:another.example");
+    CHECK(net.reports_soon("lacks the host " + ip + " in its subjectAltName. The last good files stay in use"));
     check_refusal(net.make(2, 7, with_own), errc::invalid_argument, "its host takes them");
     CHECK(metrics_text(get(net.host(2).async_metrics(use_future))).find("\nlockstep_certificate_expiry_seconds 777") !=
           std::string::npos);

@@ -94,7 +94,8 @@ public:
     /// The address that the peers check this end's certificate against, or nothing. A certificate that lacks its host
     /// does not replace one that names it. Has no effect without certificates, like note_admission().
     LOCKSTEP_DECL void set_own_address(const std::string& address);
-    /// Call when a peer has admitted this end. If the peers know it by another address, a renewal must then keep a host.
+    /// Call when a peer has admitted this end. If the peers know it by another address, a renewal must then keep one of
+    /// the certificate's hosts.
     LOCKSTEP_DECL void note_admission();
     /// Whether connect_secure() has refused the other end's certificate. The message continues "its certificate".
     LOCKSTEP_DECL static bool is_certificate_error(const error_code& error);

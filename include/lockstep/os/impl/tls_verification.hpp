@@ -101,8 +101,8 @@ inline std::time_t end_of_chain(const X509_STORE_CTX* check) {
     return end;
 }
 
-/// Until when a peer that trusts `authorities` accepts `own`. An issuer that was renewed may be listed twice, so another
-/// chain can take over when the present one ends.
+/// Until when a peer that trusts `authorities` accepts `own`. An issuer that was renewed may be listed twice, so
+/// another chain can take over when the present one ends.
 inline std::time_t valid_until(const tls_identity& own, X509_STORE* authorities) {
     auto check = peers_check(own, authorities);
     std::ignore = X509_verify_cert(check.get());
