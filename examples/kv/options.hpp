@@ -30,6 +30,11 @@ Number number(const std::string& name, std::string_view text) {
     return n;
 }
 
+inline bool is_yes(const std::string& name, const std::string& text) {
+    if (text != "yes" && text != "no") throw std::invalid_argument(name + ": must be yes or no");
+    return text == "yes";
+}
+
 /// Reads "ID=HOST:PORT,...". An address without an id gets its position in the list.
 inline std::vector<lockstep::peer_address> addresses(const std::string& name, const std::string& list) {
     std::vector<lockstep::peer_address> all;
@@ -44,18 +49,16 @@ inline std::vector<lockstep::peer_address> addresses(const std::string& name, co
 
 inline options parse_options(std::span<const std::string> words) {
     std::map<std::string, std::string> given{
-        {"--dir", ""},          {"--id", "1"},        {"--nodes", ""},         {"--listen", ""},
-        {"--addresses", ""},    {"--admin", ""},      {"--host", "127.0.0.1"}, {"--port", "8080"},
-        {"--authority", ""},    {"--key", ""},        {"--certificate", ""},   {"--log-bytes", "67108864"},
-        {"--may-found", "yes"}, {"--found-anew", ""}, {"--found-anew-at", "0"}};
+        {"--dir", ""},          {"--id", "1"},        {"--nodes", ""},          {"--listen", ""},
+        {"--addresses", ""},    {"--admin", ""},      {"--host", "127.0.0.1"},  {"--port", "8080"},
+        {"--authority", ""},    {"--key", ""},        {"--certificate", ""},    {"--log-bytes", "67108864"},
+        {"--may-found", "yes"}, {"--found-anew", ""}, {"--found-anew-at", "0"}, {"--insecure", "no"}};
     for (std::size_t i = 0; i < words.size(); i += 2) {
         if (i + 1 == words.size() || !given.contains(words[i]))
             throw std::invalid_argument(
                 "usage: --dir DIR [--id N --nodes HOST:PORT,...] [OPTION VALUE]..., or log DIR");
         given[words[i]] = words[i + 1];
     }
-    if (given["--may-found"] != "yes" && given["--may-found"] != "no")
-        throw std::invalid_argument("--may-found: must be yes or no");
 
     lockstep::cluster_options node;
     node.id = lockstep::node_id(number("--id", given["--id"]));
@@ -65,7 +68,8 @@ inline options parse_options(std::span<const std::string> words) {
     node.addresses = addresses("--addresses", given["--addresses"]);
     node.certificates = {given["--authority"], given["--certificate"], given["--key"]};
     node.log_bytes_max = number("--log-bytes", given["--log-bytes"]);
-    node.may_found = given["--may-found"] == "yes";
+    node.may_found = is_yes("--may-found", given["--may-found"]);
+    node.insecure = is_yes("--insecure", given["--insecure"]);
     node.found_anew = given["--found-anew"];
     node.found_anew_at = lockstep::log_index(number("--found-anew-at", given["--found-anew-at"]));
     if (node.listen.empty()) {

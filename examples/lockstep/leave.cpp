@@ -137,7 +137,7 @@ int leave(const std::string& directory) {
     if (!real) return complain(directory + ": " + real.error().message());
     const found_state found = find_state(*real);
     if (found.kind == found_state::what::none) return complain(directory + " is not the directory of a node");
-    if (found.kind == found_state::what::unreadable) return complain(found.problem());
+    if (found.kind == found_state::what::unreadable) return complain(problem_of(found));
     lockstep::os::posix_file_system files;
     std::vector<node_place> places;
     if (owns_state(found)) places.emplace_back(files, found.state);

@@ -76,7 +76,7 @@ int recover(const std::string& directory, bool force) {
     if (!real) return complain(directory + ": " + real.error().message());
     const found_state found = find_state(*real);
     if (found.kind == found_state::what::none) return complain(directory + " is not the directory of a node");
-    if (!found.is_usable()) return complain(found.problem());
+    if (!found.is_usable()) return complain(problem_of(found));
     if (::geteuid() == 0 && is_service_state(found.state))
         if (const auto taken = take_rights_of_service(found.state); !taken)
             return complain("cannot work with the rights of the node's user: " + taken.error().message());

@@ -139,11 +139,13 @@ asio::awaitable<void> run(lockstep::group_host<>& host, server& s, bool founds) 
 int main(int argc, char** argv) try {
     std::vector<std::string> arguments(argv + 1, argv + argc);
     const bool founds = std::erase(arguments, "--found") > 0;
-    if (arguments.size() != 2 + host_count) throw std::invalid_argument("usage: [--found] ID DIRECTORY IP IP IP IP");
+    const bool insecure = std::erase(arguments, "--insecure") > 0;
+    if (arguments.size() != 2 + host_count)
+        throw std::invalid_argument("usage: [--found] [--insecure] ID DIRECTORY IP IP IP IP");
     const node_id me(number("ID", arguments[0], host_count));
     const std::vector<std::string> ips(arguments.begin() + 2, arguments.end());
 
-    lockstep::group_host_options options{.id = me, .directory = arguments[1]};
+    lockstep::group_host_options options{.id = me, .directory = arguments[1], .insecure = insecure};
     for (node_id id(1); id.value <= host_count; ++id)
         options.hosts.push_back({id, ips[id.value - 1] + ':' + to_string(raft_ports + id.value)});
     options.listen = options.hosts[me.value - 1].address;

@@ -22,6 +22,7 @@ struct arguments {
     std::uint16_t port = 8080;
     std::uint64_t log_bytes = lockstep::cluster_options().log_bytes_max;
     std::string found_anew;
+    bool insecure = false;
 };
 
 void declare(CLI::App& app, arguments& a) {
@@ -30,6 +31,8 @@ void declare(CLI::App& app, arguments& a) {
     app.add_option("--founders", a.founders, "HOST:PORT of the nodes 1, 2, ...; the same list on all")->delimiter(',');
     app.add_option("--id", a.id, "This node's number")->check(CLI::PositiveNumber);
     app.add_option("--listen", a.listen, "HOST:PORT for the other nodes, if this node is not a founder");
+    app.add_flag("--insecure", a.insecure,
+                 "Allow other addresses than loopback for the unencrypted links of the nodes");
     app.add_option("--host", a.host, "The IP address for HTTP");
     app.add_option("--port", a.port, "The port for HTTP");
     app.add_option("--log-bytes", a.log_bytes, "The size at which the log is cut, such as 64M")
@@ -44,6 +47,7 @@ lockstep::cluster_options options_of(const arguments& a) {
         options.founders.push_back({lockstep::node_id(options.founders.size() + 1), address});
     if (options.listen.empty() && a.id <= a.founders.size()) options.listen = a.founders[a.id - 1];
     options.log_bytes_max = a.log_bytes;
+    options.insecure = a.insecure;
     options.found_anew = a.found_anew;
     options.sessions_max = 1024;  // each commit writes their last answers
     return options;

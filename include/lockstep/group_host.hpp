@@ -25,7 +25,8 @@ class group_host : public embed::service_handle<embed::hosted_groups> {
 public:
     /// Opens nothing yet. Throws std::system_error if the system cannot create a thread.
     group_host(const executor_type& executor, group_host_options options, const report_handler& reports = {})
-        : group_host(std::make_shared<const report_handler>(reports), executor, std::move(options)) {}
+        : group_host(std::make_shared<const report_handler>(embed::or_default(reports)), executor, std::move(options)) {
+    }
 
     /// Completes with `(error_code, std::vector<stored_group>)`: the groups in the directory, whether they run or not.
     template <class Token>
@@ -90,7 +91,6 @@ private:
         };
     }
     static report_handler prefixed(const shared_handler& to, const std::string& prefix) {
-        if (!*to) return {};
         return [to, prefix](const report& r) { (*to)({r.severity, prefix + r.text, r.kind}); };
     }
 

@@ -16,6 +16,7 @@
 #include <lockstep/cluster/codec/impl/state.ipp>
 #include <lockstep/cluster/embed/impl/delivery.ipp>
 #include <lockstep/cluster/embed/impl/node_host.ipp>
+#include <lockstep/cluster/embed/impl/report_thread.ipp>
 #include <lockstep/cluster/embed/impl/threaded_host.ipp>
 #include <lockstep/cluster/machine/impl/machine_state.ipp>
 #include <lockstep/cluster/member/changes/impl/grant.ipp>
@@ -80,6 +81,7 @@
 
 #include <lockstep/os/platform.hpp>
 #ifndef LOCKSTEP_PORTABLE
+#include <lockstep/folder/embed/impl/state_place.ipp>
 #include <lockstep/os/impl/account_lookups.ipp>
 #include <lockstep/os/impl/linux_kernel_events.ipp>
 #include <lockstep/os/impl/mount_points.ipp>

@@ -8,6 +8,7 @@ TEST_CASE("a shared folder invites a learner, a reader and a witness") {
     folder_cluster<> c(4);
     for (auto& [id, options] : c.options) {
         options.id = no_node;
+        options.state_directory = options.directory + "-state";
         options.founders.clear();
     }
     c.options[3].reader = true;

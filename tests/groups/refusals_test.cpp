@@ -17,6 +17,8 @@ TEST_CASE("a host names its wrong option, and creates nothing", "[groups]") {
     };
     refuses([](auto& o) { o.id = no_node; }, "id: ");
     refuses([](auto& o) { o.listen = "7000"; }, "listen: ");
+    refuses([](auto& o) { o.listen = "0.0.0.0:0"; }, "listen: 0.0.0.0:0 is not a loopback address");
+    refuses([](auto& o) { o.hosts.back().address = "0.0.0.0:1"; }, "hosts: 0.0.0.0:1 is not a loopback address");
     refuses([](auto& o) { o.machine_threads = 0; }, "machine_threads: ");
     refuses([](auto& o) { o.hosts.push_back(o.hosts.back()); }, "listed twice");
     refuses([](auto& o) { o.hosts.back().key.bytes[0] = 1; }, "hosts: a key needs tls_policies");
@@ -25,6 +27,19 @@ TEST_CASE("a host names its wrong option, and creates nothing", "[groups]") {
     CHECK(error_of(net.start_host(1).async_set_hosts({{node_id(2), "nowhere"}}, use_future)) == errc::invalid_argument);
     CHECK(net.reports_soon("\"nowhere\" is not an address"));
     CHECK(error_of(net.host(1).async_key(use_future)) == errc::unsupported);
+}
+
+TEST_CASE("a host with insecure listens on any address, and a group's report handler may wait for it", "[groups]") {
+    hosts net(1);
+    group_host_options o = net.host_options(1);
+    o.listen = "0.0.0.0:0";
+    o.insecure = true;
+    std::promise<std::size_t> stored;
+    group member(net.start_host(o), group_id(1), net.options(1), [&](const report& r) {
+        if (r.text.contains("leads")) stored.set_value(net.host(1).async_groups(use_future).get().size());
+    });
+    get(member.async_start(use_future));
+    CHECK(get(stored.get_future()) == 1);
 }
 
 TEST_CASE("a host refuses a directory that is locked, foreign or incomplete", "[groups]") {

@@ -102,7 +102,8 @@ node_search search_upwards(const std::string& start, const node_target& target, 
     if (found.serves_users && target.is_for_users)
         return {local_node{found.directory, found.state, start, found.user, false, /*is_for_user=*/true}};
     // A first start writes the marker a moment before it names the state.
-    if (found.kind != found_state::what::none) return {.problem = found.problem(), .is_hopeless = !found.state.empty()};
+    if (found.kind != found_state::what::none)
+        return {.problem = problem_of(found), .is_hopeless = !found.state.empty()};
     if (holds_machine_state(start))
         if (const auto user = owner_of(start)) return {local_node{start, start, start, *user, /*is_of_machine=*/true}};
     if (target.directory && holds_state(start))

@@ -28,9 +28,4 @@ inline bool is_foreign_host(const std::string& host, const std::vector<std::stri
     return not_an_address && std::ranges::none_of(own_names, is_name);
 }
 
-inline bool is_loopback(const boost::asio::ip::address& address) {
-    if (!address.is_v6() || !address.to_v6().is_v4_mapped()) return address.is_loopback();
-    return boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, address.to_v6()).is_loopback();
-}
-
 }  // namespace lockstep::detail

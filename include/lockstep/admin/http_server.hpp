@@ -7,6 +7,7 @@
 #include <lockstep/base/result.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/asio_streams.hpp>
+#include <lockstep/os/loopback.hpp>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>

@@ -12,6 +12,8 @@
 
 namespace lockstep {
 
+class tls_streams;
+
 /// The node creates all policy objects itself. Runtime and observer are those of standard_policies.
 template <class P>
 concept cluster_policies =
@@ -25,11 +27,16 @@ concept folder_policies =
 
 namespace embed {
 
+template <class P>
+concept has_stream_transport =
+    std::derived_from<typename P::transport, stream_transport<asio_runtime, typename P::byte_streams>>;
+
 template <cluster_policies P>
 inline constexpr policy_traits traits_of{
     .has_keys = carries_joins<typename P::transport> && secure_streams<typename P::byte_streams>,
-    .has_host_ports =
-        std::derived_from<typename P::transport, stream_transport<asio_runtime, typename P::byte_streams>>};
+    .has_host_ports = has_stream_transport<P>,
+    .uses_tcp = has_stream_transport<P> && (std::derived_from<typename P::byte_streams, asio_streams> ||
+                                            std::derived_from<typename P::byte_streams, tls_streams>)};
 
 template <class P>
 concept keeps_standard_parts =

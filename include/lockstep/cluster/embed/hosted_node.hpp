@@ -14,7 +14,8 @@
 
 namespace lockstep {
 
-/// Receives the messages of a node, on the node's own thread. It must not block. Its exceptions are ignored.
+/// Receives the messages of a node in order, on a thread of the node. It may call the node, and wait for the result. Its
+/// exceptions are ignored. Without a handler, the node prints warnings and errors to stderr.
 using report_handler = std::function<void(const report&)>;
 
 class asio_runtime;
@@ -46,6 +47,9 @@ public:
 /// A member of a cluster.
 class hosted_node : public hosted_service {
 public:
+    /// Optional. Why no member may be added at this address, or an empty string.
+    std::string (*refusal_of_address)(const std::string&) = nullptr;
+
     /// Returns a number for give_up_change().
     virtual std::uint64_t change_members(const member_change& change, duration timeout,
                                          unique_function<void(change_result)> done) = 0;

@@ -59,7 +59,10 @@ public:
 
     std::uint64_t change_members(const member_change& change, duration timeout,
                                  unique_function<void(change_result)> done) override {
-        return node().change_members(change, timeout, std::move(done));
+        std::string refusal = this->refusal_of_address ? this->refusal_of_address(change.address) : std::string();
+        if (refusal.empty()) return node().change_members(change, timeout, std::move(done));
+        done({change_result::what::refused, std::move(refusal)});
+        return 0;
     }
     void give_up_change(std::uint64_t number) override { node().give_up_change(number); }
     invite_result invite(node_id replaces, newcomer_role role) override { return node().invite(replaces, role); }

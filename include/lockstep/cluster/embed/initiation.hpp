@@ -201,6 +201,9 @@ struct initiation {
         auto pending = std::make_shared<handler_call<Values...>>();
         pending->adopt(handler_operation<std::decay_t<Handler>, Begin, Finish, Values...>::make(
             std::forward<Handler>(handler), std::move(begin), std::move(finish), executor, *host));
+        // A future is there to be waited for, and the event loop would wait for itself.
+        if constexpr (requires { handler.get_future(); })
+            if (host->runs_in_this_thread()) return pending->fail(errc::would_block);
         if (slot.is_connected()) slot.assign(canceller{host, pending});
         handler_call<Values...>::start(*host, std::move(pending));
     }

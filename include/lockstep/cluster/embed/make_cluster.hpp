@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/cluster/embed/fitting_policies.hpp>
+#include <lockstep/cluster/embed/plain_links.hpp>
 #include <lockstep/cluster/embed/real_cluster.hpp>
 #include <lockstep/cluster/node/machine_node.hpp>
 
@@ -48,9 +49,16 @@ made_node make_cluster(asio_runtime& rt, report_handler reports, const cluster_o
     if constexpr (check_cluster_policies<Policies>()) {
         if (auto wrong = check_options(options, traits_of<Policies>); !wrong.empty())
             return {nullptr, std::move(wrong)};
+        const bool guards_links = traits_of<Policies>.uses_tcp && !options.insecure && options.certificates.empty();
+        if (guards_links)
+            if (auto wrong =
+                    check_plain_links<typename Policies::file_system>(rt.context(), options, options.directory);
+                !wrong.empty())
+                return {nullptr, std::move(wrong)};
         using node_type = real_cluster<cluster_parts<Policies, TakesStores>>;
         auto node = std::make_unique<node_type>("founders", rt, std::move(reports), options, kind);
         node->place = {&rt, options.directory};
+        if (guards_links && options.id != no_node) node->refusal_of_address = &refusal_of_plain_peer;
         return {std::move(node)};
     } else {
         return {};

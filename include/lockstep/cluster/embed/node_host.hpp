@@ -38,6 +38,8 @@ public:
     /// Stops the node at once, and waits for its end unless it is called on the node's thread.
     virtual void close() = 0;
     LOCKSTEP_DECL std::string failure() const;
+    /// Whether the caller runs on the node's real event loop, which serves no call while the caller waits.
+    virtual bool runs_in_this_thread() const noexcept { return false; }
 
     // --- for tasks ---------------------------------------------------------------------------------------------------
 

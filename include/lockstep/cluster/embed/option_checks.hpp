@@ -23,6 +23,7 @@ namespace lockstep::embed {
 struct policy_traits {
     bool has_keys = false;       ///< it can found and join clusters with keys
     bool has_host_ports = true;  ///< its addresses have the form "host:port"
+    bool uses_tcp = false;       ///< its links are the library's own connections over a real network
 };
 
 inline std::string first_of(std::initializer_list<std::string> complaints) {

@@ -26,6 +26,7 @@ struct group_host_options {
     std::size_t starts_max = 16;       ///< so many groups open their state at once; the others wait
     std::size_t catch_ups_max = 8;     ///< so many groups fetch a snapshot at once; the others wait
     certificate_files certificates{};  ///< as in cluster_options; they take the place of the hosts' keys
+    bool insecure = false;             ///< as in cluster_options
 };
 
 struct stored_group {

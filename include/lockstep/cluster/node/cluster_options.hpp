@@ -67,6 +67,9 @@ struct cluster_options {
     /// Encrypts all links, and admits a peer only if its certificate names the host of its address. Needs tls_policies
     /// and an `id`. The files may be renewed while the node runs: see docs/certificates.md.
     certificate_files certificates{};
+    /// Allows addresses other than loopback for links without certificates or keys. Whoever reaches the port can then
+    /// pose as a member. A group ignores it, since its host has the links.
+    bool insecure = false;
 };
 
 }  // namespace lockstep

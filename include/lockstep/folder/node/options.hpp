@@ -21,8 +21,10 @@ namespace lockstep {
 struct node_options {
     /// `no_node` takes the id from the state directory. A new one founds a cluster with keys, or joins one by `join`.
     node_id id;
-    std::string directory;        ///< the directory to replicate; for a folder_node, it must exist
-    std::string state_directory;  ///< if empty: `.lockstep` inside `directory`
+    std::string directory;  ///< the directory to replicate; for a folder_node, it must exist
+    /// If empty: `.lockstep` inside `directory`. A new shared_folder with keys takes a place outside instead, below
+    /// `$XDG_STATE_HOME/lockstep`.
+    std::string state_directory;
     /// Declares that a moved or restored state directory is up to date, so that the node keeps its vote. Set it only
     /// if no other node has newer state. It does nothing if the last start had it too.
     bool state_moved = false;
@@ -159,6 +161,8 @@ struct node_options {
     /// removed. With files, and neither this option nor `take`, the join fails with errc::not_empty. Founders and
     /// readers need neither, and a later start ignores both.
     bool merge = false;
+
+    bool insecure = false;  ///< as in cluster_options; only for a shared_folder
 };
 
 /// The directory in which the node keeps its state.

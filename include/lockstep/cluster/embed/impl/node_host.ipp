@@ -167,7 +167,7 @@ LOCKSTEP_DECL void node_host::look_at_event() {
 LOCKSTEP_DECL void node_host::observe(const report& r) {
     if (r.severity == report::level::fatal) end(node_->failure(), r.text);
     try {
-        if (reports_) reports_(r);
+        reports_(r);
     } catch (...) {  // NOLINT(bugprone-empty-catch): a message that cannot be logged must not stop the node
     }
 }

@@ -39,15 +39,16 @@ private:
 
 LOCKSTEP_DECL std::shared_ptr<threaded_host> threaded_host::launch(const boost::asio::any_io_executor& executor,
                                                                    node_factory make, report_handler reports) {
-    auto host = std::make_shared<threaded_host>(std::move(make), std::move(reports));
+    auto host = std::make_shared<threaded_host>(std::move(make), std::make_shared<report_thread>(), std::move(reports));
     boost::asio::use_service<host_service>(boost::asio::query(executor, boost::asio::execution::context)).add(host);
     host->thread_ = lockstep::detail::signal_free_thread([host] { host->run(); });
-    host->thread_id_ = host->thread_.get_id();
     return host;
 }
 
-LOCKSTEP_DECL threaded_host::threaded_host(node_factory make, report_handler reports)
-    : node_host(std::move(reports)), make_(std::move(make)), runtime_(std::make_unique<asio_runtime>()) {}
+LOCKSTEP_DECL threaded_host::threaded_host(node_factory make, std::shared_ptr<report_thread> reporter,
+                                           report_handler reports)
+    : node_host(reporter->relay_to(std::move(reports))), make_(std::move(make)), reporter_(std::move(reporter)),
+      runtime_(std::make_unique<asio_runtime>()) {}
 
 LOCKSTEP_DECL threaded_host::~threaded_host() = default;
 
@@ -57,8 +58,8 @@ LOCKSTEP_DECL void threaded_host::close() {
     hold.unlock();
     if (!thread.joinable()) return;
     post([this] { end(); });
-    // The node's thread gets here if it drops a function of the user that held the last reference to the handle.
-    if (runs_in_this_thread()) thread.detach();
+    // A report handler may destroy the node, and the event loop may drop a function of the user that owns it.
+    if (waits_for_this_thread()) thread.detach();
     else thread.join();
 }
 
@@ -86,6 +87,7 @@ LOCKSTEP_DECL made_node threaded_host::make_node(report_handler reports) {
 LOCKSTEP_DECL void threaded_host::wind_down() { runtime_->context().stop(); }
 
 LOCKSTEP_DECL void threaded_host::run() {
+    thread_id_ = std::this_thread::get_id();
     try {
         runtime_->run();
     } catch (const std::exception& e) {
@@ -93,6 +95,8 @@ LOCKSTEP_DECL void threaded_host::run() {
     }
     free_node();
     finish();
+    reporter_->end();
+    thread_id_ = std::thread::id();
 }
 
 LOCKSTEP_DECL void threaded_host::free_node() {

@@ -29,14 +29,17 @@ public:
         return guest;
     }
     borrowing_host(std::shared_ptr<threaded_host> lender, group_id group, group_factory make, report_handler reports)
-        : node_host(std::move(reports)), lender_(std::move(lender)), group_(group), make_(std::move(make)) {}
+        : node_host(lender->reporter().relay_to(std::move(reports))), lender_(std::move(lender)), group_(group),
+          make_(std::move(make)) {}
 
     void close() override {
         post([this] { end(); });
         // A read may drop the last reference to the handle, and the end waits for that read.
-        if (!lender_->runs_in_this_thread() && !lockstep::detail::worker_pool::runs_in_this_thread())
-            has_finished_.wait();
+        if (lender_->waits_for_this_thread() || lockstep::detail::worker_pool::runs_in_this_thread()) return;
+        has_finished_.wait();
+        lender_->reporter().flush();
     }
+    bool runs_in_this_thread() const noexcept override { return lender_->runs_in_this_thread(); }
 
     // --- for the lender ----------------------------------------------------------------------------------------------
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/cluster/embed/fitting_policies.hpp>
+#include <lockstep/cluster/embed/plain_links.hpp>
 #include <lockstep/cluster/groups/embed/borrowing_host.hpp>
 #include <lockstep/cluster/groups/embed/host_workers.hpp>
 #include <lockstep/cluster/groups/host_node.hpp>
@@ -15,6 +16,11 @@
 #include <vector>
 
 namespace lockstep::embed {
+
+/// A host that can have keys always uses them, or certificates.
+inline bool keeps_to_loopback(const group_host_options& o, policy_traits traits) {
+    return traits.uses_tcp && !traits.has_keys && !o.insecure && o.certificates.empty();
+}
 
 /// As in option_checks.hpp.
 inline std::string check_options(const group_host_options& o, policy_traits traits) {
@@ -30,6 +36,7 @@ inline std::string check_options(const group_host_options& o, policy_traits trai
     if (o.snapshot_threads > group_host_options::threads_max) return "snapshot_threads" + too_many;
     return first_of({check_address("listen", o.listen, traits), check_certificates(o.certificates),
                      check_members("hosts", o.hosts, group_host_options::hosts_max, traits),
+                     keeps_to_loopback(o, traits) ? check_plain_peers("hosts", o.hosts) : std::string(),
                      check_above_zero({{"machine_threads", o.machine_threads > 0},
                                        {"snapshot_threads", o.snapshot_threads > 0},
                                        {"groups_max", o.groups_max > 0},
@@ -160,6 +167,9 @@ made_node make_host(asio_runtime& rt, report_handler reports, const group_host_o
                       "the transport of a group_host needs set_peers(): see docs/concepts/transport.md");
         if (auto wrong = check_options(options, traits_of<Policies>); !wrong.empty())
             return {nullptr, std::move(wrong)};
+        if (keeps_to_loopback(options, traits_of<Policies>))
+            if (auto wrong = check_plain_listen(rt.context(), options.listen); !wrong.empty())
+                return {nullptr, std::move(wrong)};
         return {std::make_unique<real_host<Policies>>(rt, std::move(reports), options)};
     } else {
         return {};
