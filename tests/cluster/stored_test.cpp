@@ -207,6 +207,18 @@ TEST_CASE("a machine that is older than the log comes back from another member")
     CHECK(n.lines(2).size() == 41);
 }
 
+TEST_CASE("a machine comes back from another member if its own checkpoint is gone too") {
+    stored_nodes n(3);
+    n.add(3, 2);
+    get(n.at(3).async_snapshot(use_future));
+    n.stop(3);
+    fs::remove_all(n.store(3));
+    fs::remove_all(n.directory(3) + "/chunks");
+    n.run(3);
+    CHECK(n.lines(3).size() == 2);
+    CHECK(n.reported("cannot be read from the chunk store"));
+}
+
 TEST_CASE("the only member stops if its machine is older than its log") {
     stored_nodes n(1, short_log);
     n.add(1, 40, 1000);

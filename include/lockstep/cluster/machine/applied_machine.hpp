@@ -180,16 +180,16 @@ public:
         });
     }
     bool is_installing() const noexcept { return installs_ != 0; }
-
-    // --- a machine on disk -------------------------------------------------------------------------------------------
-
-    bool is_stored() const noexcept { return kind_.open != nullptr; }
     /// Call after begin() if the log cannot bring the state up to the snapshot. Entries then wait for an install.
     void lose() noexcept {
         is_lost_ = true;
         this->set_applied({});
     }
     bool is_lost() const noexcept { return is_lost_; }
+
+    // --- a machine on disk -------------------------------------------------------------------------------------------
+
+    bool is_stored() const noexcept { return kind_.open != nullptr; }
 
     /// Commits, and runs `next(const machine_state&)` before any other job. `done` gets the position and the result of
     /// `next`. A failed commit may have undone commands, so it stops the node instead.

@@ -1,4 +1,4 @@
-// Tells which other members could give a checkpoint of a machine on disk. One that lacks its machine keeps saying so.
+// Tells which other members could give a snapshot of the machine. One that lacks its machine keeps saying so.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -27,14 +27,16 @@ public:
         std::erase_if(lacks_until_, [now](const auto& notice) { return notice.second <= now; });
         lacks_until_[peer] = now + notice_lifetime;
     }
+    bool lacks(node_id peer, time_point now) const {
+        return lacks_until_.contains(peer) && now < lacks_until_.at(peer);
+    }
 
     /// In the order of their disk ids, beginning above this node's. So a series of successors reaches every member,
     /// and each group of a host has another order.
     std::vector<node_id> all(time_point now) const {
         std::vector<node_id> holders;
         for (const node_id peer : member_.members().data_peers()) {
-            const bool lacks = lacks_until_.contains(peer) && now < lacks_until_.at(peer);
-            if (!lacks && member_.links().is_connected(peer) && !member_.gives_snapshot_to(peer))
+            if (!lacks(peer, now) && member_.links().is_connected(peer) && !member_.gives_snapshot_to(peer))
                 holders.push_back(peer);
         }
         const auto place = [this](node_id peer) {

@@ -79,21 +79,20 @@ public:
     }
     snapshot_takers& takers() noexcept { return takers_; }
     /// Whether a member may still need the newest snapshot.
-    bool is_in_demand() { return takers_.any(member_, rt_.now()) || has_asked_checkpoint(); }
+    bool is_in_demand() { return takers_.any(member_, rt_.now()) || is_newest_asked_for(); }
+    /// Call when a member asks for a checkpoint, or for a snapshot in place of its damaged one.
+    void asked() { asked_until_ = rt_.now() + options_.checkpoint_keep_time; }
 
     // For a machine on disk.
     store_type& store() noexcept { return store_; }
     /// The next save makes a checkpoint. Any other one only commits.
     void want_checkpoint() {
+        if (!state_.is_stored()) return;
         wants_checkpoint_ = true;
         asked();
     }
     /// Returns true once after a checkpoint has failed.
     bool take_failed_checkpoint() noexcept { return std::exchange(has_failed_checkpoint_, false); }
-    /// Call when a member asks for a checkpoint or its chunks.
-    void asked() {
-        if (state_.is_stored()) asked_until_ = rt_.now() + options_.checkpoint_keep_time;
-    }
 
     void save(machine_snapshot& into, saved_handler done) {
         spread_ = rt_.random() % spread_max;
@@ -127,7 +126,7 @@ private:
     static constexpr lane serializing_lane = store_type::copying_lane;
     static constexpr std::uint64_t spread_max = 256;  ///< in 1024ths
 
-    bool has_asked_checkpoint() const { return !state_.newest_snapshot().manifest.empty() && rt_.now() < asked_until_; }
+    bool is_newest_asked_for() const { return !state_.newest_snapshot().manifest.empty() && rt_.now() < asked_until_; }
 
     /// The commit lets the log be cut even if its checkpoint fails.
     void save_stored(machine_snapshot& into, saved_handler done) {
@@ -144,7 +143,7 @@ private:
             else if (c.failure.code) give_up(c.failure.code, c.failure.detail, std::move(end));
             else end({});
         };
-        store_.make(std::exchange(wants_checkpoint_, false) || has_asked_checkpoint(), std::move(made));
+        store_.make(std::exchange(wants_checkpoint_, false) || is_newest_asked_for(), std::move(made));
     }
 
     void spool(unique_function<void(byte_sink&)> frozen, machine_snapshot& into, saved_handler done) {

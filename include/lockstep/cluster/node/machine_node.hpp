@@ -13,6 +13,7 @@
 #include <lockstep/cluster/machine/mark_proposer.hpp>
 #include <lockstep/cluster/machine/outcomes/outcome_keeper.hpp>
 #include <lockstep/cluster/machine/read_calls.hpp>
+#include <lockstep/cluster/machine/snapshot_requests.hpp>
 #include <lockstep/cluster/machine/store_keeper.hpp>
 #include <lockstep/cluster/member/member.hpp>
 #include <lockstep/cluster/node/cluster_status.hpp>
@@ -349,14 +350,11 @@ private:
     }
     void handle(node_id from, const machine_digest& digest) { digests_.handle(from, digest); }
     void handle(node_id from, const snapshot_query& query) {
-        if (!digests_.may_offer_snapshot(from)) return;
-        if constexpr (TakesStores)
-            if (machine_.is_stored()) return store_.handle(from, query);
-        keeper_.handle(from, query);
+        if (digests_.may_offer_snapshot(from)) requests_.handle(from, query);
     }
     void handle(node_id from, const snapshot_answer& answer) {
         keeper_.handle(from, answer);
-        if constexpr (TakesStores) store_.handle(from, answer);
+        requests_.handle(from, answer);
     }
 
     // --- starting ----------------------------------------------------------------------------------------------------
@@ -543,6 +541,7 @@ private:
         digests_.turn();
         if constexpr (TakesStores)
             if (!member_.life().stopped() && !machine_.is_ahead()) store_.turn();
+        if (!member_.life().stopped()) requests_.turn();
     }
 
     cluster_options options_;
@@ -562,6 +561,7 @@ private:
     checked_replay<member_type, runtime_type, file_system_type> replay_{member_, machine_};
     detail::machine_rewind<member_type, runtime_type, file_system_type, snapshots_type> rewind_;
     store_keeper<member_type, runtime_type, keeper_type> store_;
+    snapshot_requests<member_type, runtime_type, keeper_type> requests_{member_, machine_, keeper_, rt_};
     mark_proposer<member_type> marks_;
     time_proposer<member_type, runtime_type> time_;
     digest_judge<member_type, runtime_type> digests_;

@@ -62,6 +62,8 @@ class snapshot_keeper {
 public:
     using store_type = storage::chunk_store<Runtime, FileSystem>;
     using exchange_type = exchange_of<Member, Runtime, FileSystem>;
+    /// Gets a text that names the snapshot.
+    using damage_handler = unique_function<void(std::string)>;
 
     snapshot_keeper(Member& member, state_type& state, Runtime& rt, FileSystem& fs,
                     const snapshot_keeper_options& options, typename Snapshots::options_type for_snapshots,
@@ -80,8 +82,11 @@ public:
     snapshot_keeper& operator=(const snapshot_keeper&) = delete;
 
     /// Opens the chunk store and the Raft log, and loads the newest snapshot. If any of these steps fails, the node
-    /// refuses to start.
-    void open(const snapshot_record& snapshot, snapshot_record_writer write, unique_function<void()> opened) {
+    /// refuses to start. But if only chunks of the snapshot are damaged or missing, and there is an `unreadable`, that
+    /// is called before `opened`. The state then begins with the snapshot's position, but without its content.
+    void open(const snapshot_record& snapshot, snapshot_record_writer write, unique_function<void()> opened,
+              damage_handler unreadable = {}) {
+        unreadable_ = std::move(unreadable);
         auto log_opened = [this, snapshot, write = std::move(write), opened = std::move(opened)]() mutable {
             read_snapshot(snapshot, std::move(write), std::move(opened));
         };
@@ -99,6 +104,10 @@ public:
         alive_.end();
         store_.close();
     }
+
+    /// Call after an unreadable snapshot. Until installed(), nothing is saved. The rest of that snapshot stays while
+    /// there is room, because the read error may pass, and no other member may have the state.
+    void await_install() noexcept { awaits_install_ = true; }
 
     /// For a witness, before the first turn(). Its entries are blank, so the limit is about 32,000 of them.
     void keep_no_state() {
@@ -122,6 +131,7 @@ public:
     /// Call when another member's snapshot has replaced the applied state.
     void installed(const snapshot_type& snapshot) {
         ++installs_;
+        awaits_install_ = false;
         compaction_.installed(snapshot.at.index);
         member_.step(raft::input::snapshot_installed{snapshot.at, snapshot.configuration});
         collection_.unused().released(store_.bytes());  // any chunk may have belonged to the old state or the old log
@@ -148,9 +158,9 @@ public:
         catch_up_.turn();
         store_.tend_reserve(compaction_.log_bytes());
         exchange_.open_reserve(compaction_.is_releasing() || catch_up_.under_way());
-        compaction_.turn();
+        if (!awaits_install_) compaction_.turn();
         collection_.unused().set_needed(needed_bytes);
-        collection_.turn();
+        if (!awaits_install_ || collection_.under_way() || collection_.lacks_room()) collection_.turn();
     }
     /// Call when contents of this size are no longer referenced.
     void released(std::uint64_t bytes) { collection_.unused().released(bytes); }
@@ -211,20 +221,25 @@ private:
             return member_.life().refuse_start(detail::unreadable_state(
                 errc::corrupt, "the Raft log in " + directory_ + " begins after index " + std::to_string(base.value) +
                                    ", but the snapshot file there is missing or older than that"));
+        const snapshot_type bare{.at = record.at, .manifest = {}, .configuration = record.configuration};
         if (record.manifest.empty()) {
-            state_.begin({.at = record.at, .manifest = {}, .configuration = record.configuration}, std::move(write));
+            state_.begin(bare, std::move(write));
             return opened();
         }
-        auto loaded = [this, name = "the snapshot at index " + std::to_string(record.at.index.value),
+        auto loaded = [this, bare, name = "the snapshot at index " + std::to_string(record.at.index.value),
                        write = std::move(write),
                        opened = std::move(opened)](snapshot_type snapshot, const storage_error& error) mutable {
             if (auto why = unusable_snapshot_text(name, error); !why.empty())
                 return member_.life().refuse_start({error.code, std::move(why)});
             if (const error_code lack = exchange_.read_shortage(); error.code && lack)
                 return member_.life().refuse_start({lack, name + " cannot be read: " + lack.message()});
-            if (error.code)
-                return member_.life().refuse_start(detail::unreadable_state(
-                    errc::corrupt, name + " cannot be read from the chunk store in " + directory_));
+            if (error.code) {
+                std::string damage = name + " cannot be read from the chunk store in " + directory_;
+                if (!unreadable_ || error.code != errc::corrupt)
+                    return member_.life().refuse_start(detail::unreadable_state(errc::corrupt, damage));
+                unreadable_(std::move(damage));
+                snapshot = bare;
+            }
             state_.begin(std::move(snapshot), std::move(write));
             opened();
         };
@@ -273,6 +288,8 @@ private:
     collection<Member, Runtime, exchange_type, store_type> collection_;
     std::uint64_t installs_ = 0;
     std::uint64_t collections_ = 0;
+    damage_handler unreadable_;
+    bool awaits_install_ = false;
     bool told_full_ = false;
     lifetime alive_;
 };

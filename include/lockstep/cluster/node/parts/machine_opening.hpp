@@ -8,6 +8,9 @@
 //   before the snapshot, in the log      applies the log from the bookmark on
 //   before the log                       fetches a checkpoint from another member
 //
+// A node whose snapshot is damaged starts without a state, and fetches one from another member. Its log and its vote
+// are intact, so it takes part in elections and commits meanwhile.
+//
 // With `found_anew`, a machine that the log cannot continue counts as a backup. Its bookmark moves behind the end of the
 // log, and the new cluster begins there.
 #pragma once
@@ -67,15 +70,41 @@ private:
             return member_.life().refuse_start(
                 {errc::unsupported, member_.options().directory + " belongs to a machine on disk, not to one in memory",
                  start_option::directory});
-        keeper_.open(snapshot_, write_, [this] {
+        load_snapshot([this] {
             if (machine_.has_state()) return finish();
             machine_.create([](machine_state& state) { return state.create(); },
                             [this](const storage_error& error) {
-                                if (!error.code) return finish();
+                                if (!error.code) return damage_.empty() ? finish() : finish_damaged();
                                 member_.life().refuse_start(
                                     {error.code, "the machine cannot be constructed: " + error.detail});
                             });
         });
+    }
+
+    // --- a node without its state ------------------------------------------------------------------------------------
+
+    void load_snapshot(unique_function<void()> done) {
+        keeper_.open(snapshot_, write_, std::move(done), [this](std::string damage) { damage_ = std::move(damage); });
+    }
+
+    bool is_alone() const { return !with_.identity.founding || lists_only_itself(with_.identity, with_.files); }
+
+    void finish_damaged() {
+        if (is_alone())
+            return member_.life().refuse_start(
+                {errc::corrupt, damage_ + ", and there is no other member. Restore that directory from a backup"});
+        keeper_.await_install();
+        finish_lost(damage_);
+    }
+
+    void finish_lost(const std::string& loss) {
+        member_.observe(report::level::warning, loss + ": this node needs a copy from another member");
+        machine_.lose();
+        with_.may_leave = [loss](const former_cluster&, const unique_function<void(start_result)>& answer) {
+            answer({errc::corrupt, loss + ". Use `found_anew` on another member, or on a backup",
+                    start_option::found_anew});
+        };
+        finish();
     }
 
     // --- a machine on disk -------------------------------------------------------------------------------------------
@@ -143,7 +172,7 @@ private:
         if (at < recorded) {
             // The interrupted install may have left a copy, which takes the room for the next one.
             if (!snapshot_.manifest.empty()) keeper_.snapshots().store().turn();
-            return keeper_.open(snapshot_, write_, [this] { bring_up(); });
+            return load_snapshot([this] { bring_up(); });
         }
         if (at == recorded) open_log();
         else record_bookmark([this] { open_log(); });
@@ -172,24 +201,20 @@ private:
 
     /// The bookmark is before the snapshot, and the log is open.
     void bring_up() {
-        if (!snapshot_.manifest.empty())
+        if (!snapshot_.manifest.empty() && damage_.empty())
             return machine_.run([](machine_state& state) { return state.reopen(); },
                                 [this](const storage_error& error) { error.code ? refuse_damaged(error) : finish(); });
-        const std::string loss = name() + " has lost the entries after index " + std::to_string(stored_.at.index.value);
+        const std::string loss = name() + (damage_.empty() ? " has lost" : " lacks") + " the entries after index " +
+                                 std::to_string(stored_.at.index.value);
         if (member_.log().had(stored_.at) && member_.log().had(snapshot_.at)) {
             member_.observe(report::level::warning, loss + ": this node applies them again");
             snapshot_ = {stored_.at, {}, {}, stored_.configuration};
             machine_.begin({.at = snapshot_.at, .configuration = snapshot_.configuration}, write_);
-        } else if (may_restore()) {
-            return restore();
-        } else {
-            member_.observe(report::level::warning, loss + ": this node needs a copy from another member");
-            machine_.lose();
-            with_.may_leave = [loss](const former_cluster&, const unique_function<void(start_result)>& answer) {
-                answer({errc::corrupt, loss, start_option::found_anew});
-            };
+            return finish();
         }
-        finish();
+        if (may_restore()) restore();
+        else if (damage_.empty()) finish_lost(loss);
+        else finish_damaged();
     }
 
     // --- the backup of a machine on disk -----------------------------------------------------------------------------
@@ -198,7 +223,6 @@ private:
         if (is_new() || found_anew().empty()) return false;
         return !with_.identity.founding || founds_anew(with_.identity, found_anew());
     }
-    bool is_alone() const { return !with_.identity.founding || lists_only_itself(with_.identity, with_.files); }
     /// Such a machine lacks entries before its bookmark, so it must never work in the former cluster.
     bool is_half_restored() const { return !is_new() && stored_.origin.cluster.empty(); }
 
@@ -236,6 +260,7 @@ private:
     snapshot_record_writer write_;
     unique_function<void(const member_start&)> ready_;
     bookmark stored_;
+    std::string damage_;  ///< names the snapshot, if it cannot be read
 };
 
 }  // namespace lockstep
