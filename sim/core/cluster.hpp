@@ -251,6 +251,9 @@ protected:
         idle_.disturbed();
         if (!attendant_->ended(m, why)) unexpected_end(m, why);
     }
+    void unexpected_end(machine& m, const std::string& why) {
+        w_.fail(exit_class::correctness, "node " + std::to_string(m.id().value) + " stopped: " + why);
+    }
     void set_intact(std::function<bool(node_id)> is_intact) { attendant_->is_intact = std::move(is_intact); }
     void begin_anew(machine& m) { attendant_->begin_anew(m); }
     /// Handles the result of starting a node.
@@ -406,10 +409,6 @@ private:
             return now;
         });
         w_.add_checker(*states_);
-    }
-
-    void unexpected_end(machine& m, const std::string& why) {
-        w_.fail(exit_class::correctness, "node " + std::to_string(m.id().value) + " stopped: " + why);
     }
 
     std::optional<duration> election_timer(const machine& m) const {

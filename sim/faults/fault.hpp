@@ -74,7 +74,7 @@ enum class fault_kind : std::uint8_t {
     hang_disk,       ///< a disk hangs for good; after `lasts` its member is removed, or replaced if `by` is 1
     kill_disk,       ///< the same with a disk whose writes all fail
     readdress,       ///< all nodes of a user's machine end, and start at new addresses within `lasts`
-    lose_store,      ///< after `lasts`, a node restarts without its machine on disk; if `by` is 1, with that of now
+    lose_store,      ///< after `lasts`, a node loses its machine on disk (`by` 1: its changes; 2: its chunks)
     stop_group,      ///< a host stops its member of group `by` for `lasts`; 0 is the group that has worked last
     stall_group,     ///< the machine of that member hangs for `lasts`
     fail_group,      ///< that member throws an exception, and is started again
@@ -205,7 +205,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "hang-disk", .by = true, .lasts = true, .low = 0, .high = 1},
     {.name = "kill-disk", .by = true, .lasts = true, .low = 0, .high = 1},
     {.name = "readdress", .lasts = true, .anybody = true},
-    {.name = "lose-store", .by = true, .lasts = true, .low = 0, .high = 1},
+    {.name = "lose-store", .by = true, .lasts = true, .low = 0, .high = 2},
     {.name = "stop-group", .by = true, .lasts = true, .low = 0, .high = 9},
     {.name = "stall-group", .by = true, .lasts = true, .low = 2, .high = 9},
     {.name = "fail-group", .by = true, .low = 0, .high = 9},

@@ -47,6 +47,7 @@ public:
 
 private:
     static constexpr const char* state_path = "/data/state";
+    static constexpr const char* damaged_snapshot = "cannot be read from the chunk store";
     static constexpr std::size_t entry_bytes_besides_command = 1024;  ///< also enough for a configuration
 
     std::shared_ptr<machine_program> make_program(machine& m, node_system& s) override {
@@ -70,6 +71,7 @@ private:
         const auto tell = [this, &m, who = s.who](const report& r) {
             if (who->alive && r.severity == report::level::fatal) stop_soon(m.id(), who);
             if (who->alive && r.text.contains("has lost the entries")) stores_.misses_commit(m.id());
+            if (who->alive && r.text.contains(damaged_snapshot)) meets_damaged_snapshot(m, r.text);
             reported(m, who, r);
         };
         machine_kind kind = watched_kind(id);
@@ -86,6 +88,7 @@ private:
         p->node.start([this, &m, who = s.who](const start_result& what) {
             if (!who->alive) return;
             if (what.code) stop_soon(m.id(), who);
+            if (what.text.contains(damaged_snapshot)) meets_damaged_snapshot(m, what.text);
             if (what.code) reported(m, who, {report::level::error, "does not start: " + what.text});
             if (!what.code || !is_meant_to_stop(m, what.text)) started(m, who, what);
             if (what.code) return;
@@ -152,6 +155,14 @@ private:
         }
         begin_anew(m);
         return true;
+    }
+
+    /// Only a fault damages a snapshot. The node must then go on without a state, unless it is the only member.
+    void meets_damaged_snapshot(machine& m, const std::string& text) {
+        const bool goes_on = text.contains("needs a copy");
+        if (!faults_->atlas().is_damaged(m.id()) || !(goes_on || text.contains("there is no other member")))
+            unexpected_end(m, text);
+        else if (goes_on) resumed(m.id(), log_index{});
     }
 
     /// The operator removes a machine on disk, or else the verdict. The flaw is cured by then.

@@ -56,14 +56,16 @@ public:
 
     /// The fault `lose_store`. Returns whether it is under way.
     bool lose(const fault& f, machine& m, fault_plan& plan) {
-        const inode_ptr store = m.disk().find(path_of(m));
+        const std::string path = f.by == 2 ? m.options().state + "/chunks" : path_of(m);
+        const inode_ptr store = m.disk().find(path);
         if (!store || !plan.disks().may_damage(m)) return false;
-        const copied_thing backup = f.by == 0 ? copied_thing() : copy_of(*store);
-        world_.after(f.lasts, trace_kind::fault, nullptr, m.id().value, [this, &m, &plan, backup, of = store->serial] {
+        const copied_thing backup = f.by == 1 ? copy_of(*store) : copied_thing();
+        const std::uint64_t of = store->serial;
+        world_.after(f.lasts, trace_kind::fault, nullptr, m.id().value, [this, &m, &plan, path, backup, of] {
             if (world_.now() + down_time >= plan.end()) return;
             m.crash(crash_kind::process);
-            world_.after(down_time, trace_kind::fault, nullptr, m.id().value, [this, &m, backup, of] {
-                replace(m, of, backup);
+            world_.after(down_time, trace_kind::fault, nullptr, m.id().value, [this, &m, path, backup, of] {
+                replace(m, path, of, backup);
                 m.start();
             });
         });
@@ -73,7 +75,7 @@ public:
     /// Removes the machine of a node that has not opened it. Returns false if the cluster cannot spare it.
     bool remove(machine& m, fault_plan& plan) {
         if (!m.disk().find(path_of(m)) || !plan.disks().may_damage(m)) return false;
-        put_in_place(m, {});
+        put_in_place(m, path_of(m), {});
         return true;
     }
 
@@ -131,14 +133,14 @@ private:
     }
 
     /// Does nothing if the node has started or was wiped meanwhile, or if the backup might not fit.
-    void replace(machine& m, std::uint64_t serial, const copied_thing& backup) {
-        const inode_ptr store = m.disk().find(path_of(m));
+    void replace(machine& m, const std::string& path, std::uint64_t serial, const copied_thing& backup) {
+        const inode_ptr store = m.disk().find(path);
         const bool has_room = m.disk().capacity() == m.options().disk.capacity_bytes;
         if (!m.is_down() || !store || store->serial != serial || !has_room) return;
-        put_in_place(m, backup);
+        put_in_place(m, path, backup);
     }
-    void put_in_place(machine& m, const copied_thing& backup) {
-        const sim_disk::fd directory = m.disk().open_directory(sim_disk::user, path_of(m)).value();
+    void put_in_place(machine& m, const std::string& path, const copied_thing& backup) {
+        const sim_disk::fd directory = m.disk().open_directory(sim_disk::user, path).value();
         empty_directory(m.disk(), directory);
         put_back(m.disk(), directory, backup);
         m.disk().close(directory);
