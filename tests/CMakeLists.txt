@@ -83,6 +83,7 @@ set(programs_of_program_embed lockstep-embed)
 set(programs_of_manual_kv lockstep-kv)
 set(programs_of_manual_kv_kills lockstep-kv)
 set(programs_of_manual_tutorial manual_bank)
+set(programs_of_manual_check_release manual_check_release)
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *)
 list(REMOVE_ITEM areas consumer failpoints protobuf sqlite toolchains)

@@ -1,5 +1,5 @@
-// Prints the commands in the directory of a stopped `cluster` node, and gives the state at any of them:
-// docs/reference.md.
+// Prints the commands in the directory of a stopped `cluster` node, gives the state at any of them, and says whether this
+// program would start there: docs/reference.md.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -8,13 +8,17 @@
 
 #ifndef LOCKSTEP_COMPILED_LOG_READER
 #include <lockstep/cluster/embed/real_log_replays.hpp>
+#include <lockstep/cluster/groups/embed/directory_check.hpp>
 #endif
 
 #include <concepts>
 #include <cstdint>
+#include <expected>
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 #include <system_error>
 #include <utility>
 
@@ -61,5 +65,18 @@ public:
 private:
     std::unique_ptr<detail::log_replays> log_;
 };
+
+/// Says whether this program would start on a copy of a node's directory, and apply all of its log. The error is the
+/// node's own message, which names the first entry that differs. With `group`, `copy` is the directory of a host.
+///
+/// It never changes the copy, and throws nothing for a bad one. A machine on disk is opened on a temporary copy of its
+/// files, and is not committed. Blocks about as long as a start.
+template <replicable Machine>
+[[nodiscard]] std::expected<void, std::string> check_directory(const std::filesystem::path& copy,
+                                                               std::optional<group_id> group = std::nullopt) {
+    std::optional<std::string> why = detail::find_start_failure(copy.string(), group, kind_of<Machine>());
+    if (why) return std::unexpected(std::move(*why));
+    return {};
+}
 
 }  // namespace lockstep

@@ -7,6 +7,9 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${manual_pages})
 add_executable(manual_bank ${manual_dir}/main.cpp)
 target_link_libraries(manual_bank PRIVATE lockstep_standard_cluster lockstep_warnings lockstep_quickest_build)
 
+add_executable(manual_check_release ${manual_dir}/check_release.cpp)
+target_link_libraries(manual_check_release PRIVATE lockstep_standard_cluster lockstep_warnings lockstep_quickest_build)
+
 # Step 4 of the tutorial, with the change that the page asks for.
 file(READ ${PROJECT_SOURCE_DIR}/docs/library.md page)
 file(READ ${manual_dir}/bank.hpp bank)
@@ -62,6 +65,6 @@ add_to_suites(long manual_running_a_service NEEDS lockstep_main lockstep-kv manu
 target_include_directories(test_manual PRIVATE ${PROJECT_BINARY_DIR}/generated)
 target_compile_definitions(test_manual PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep-kv>" LOCKSTEP_BANK="$<TARGET_FILE:manual_bank>"
-    LOCKSTEP_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+    LOCKSTEP_CHECK_RELEASE="$<TARGET_FILE:manual_check_release>" LOCKSTEP_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 # g++ warns about each coroutine in a header that holds a lambda.
 target_compile_options(test_manual PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)

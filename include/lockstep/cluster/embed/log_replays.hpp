@@ -1,4 +1,4 @@
-// The part of log_reader that is the same for all machines, behind virtual calls.
+// The part of log_reader and check_directory() that is the same for all machines, behind virtual calls.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace lockstep::os::detail {
@@ -33,5 +34,11 @@ public:
 /// Defined in real_log_replays.hpp. The compiled clusters contain it, and define LOCKSTEP_COMPILED_LOG_READER.
 template <class FileSystem = os::detail::reading_file_system>
 std::unique_ptr<log_replays> open_log_replays(const std::string& path, machine_kind kind);
+
+/// Why the node in `path`, or this group of the host there, would not start. Defined in directory_check.hpp, and
+/// compiled like open_log_replays().
+template <class FileSystem = os::detail::reading_file_system>
+std::optional<std::string> find_start_failure(const std::string& path, std::optional<group_id> group,
+                                              const machine_kind& kind);
 
 }  // namespace lockstep::detail

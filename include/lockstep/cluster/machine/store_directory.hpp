@@ -19,6 +19,11 @@ namespace lockstep {
 
 inline constexpr std::string_view store_directory_name = "store";
 
+/// What to do about the machine in `store` if a majority has contradicted it.
+inline std::string outvoted_store_remedy(const std::string& store) {
+    return "Move " + store + " away: the node then gets the machine from its log or from another member";
+}
+
 struct store_item {
     std::string path;  ///< relative to the directory that was listed
     file_type type = file_type::other;
@@ -54,18 +59,17 @@ public:
     std::string path_of(std::uint64_t number) const { return path_ + "/" + std::to_string(number); }
     std::string path_of_new(std::uint64_t number) const { return path_of(number) + std::string(new_suffix); }
 
+    /// Changes nothing. `current` is 0 if the machine has no directory.
+    result<numbers> find() const {
+        auto home = fs_.open_directory(path_);
+        return home ? numbers_in(*home) : home.error();
+    }
     /// Creates an empty directory for the machine if it has none.
     result<numbers> open() const {
         auto home = storage::make_directories(fs_, path_);
-        if (!home) return home.error();
-        const auto items = fs_.list(*home);
-        if (!items) return items.error();
-        numbers found;
-        for (const directory_item& item : *items) {
-            const std::uint64_t number = number_of(item.name);
-            found.highest = std::max(found.highest, number);
-            if (!item.name.ends_with(new_suffix)) found.current = std::max(found.current, number);
-        }
+        const auto listed = home ? numbers_in(*home) : home.error();
+        if (!listed) return listed.error();
+        numbers found = *listed;
         if (found.current == 0) {
             found.current = ++found.highest;
             LOCKSTEP_TRY(fs_.make_directory(*home, std::to_string(found.current), 0700));
@@ -121,6 +125,18 @@ private:
         if (name.ends_with(new_suffix)) name.remove_suffix(new_suffix.size());
         const std::uint64_t number = parse_number<std::uint64_t>(name).value_or(0);
         return std::to_string(number) == name ? number : 0;
+    }
+
+    result<numbers> numbers_in(directory& home) const {
+        const auto items = fs_.list(home);
+        if (!items) return items.error();
+        numbers found;
+        for (const directory_item& item : *items) {
+            const std::uint64_t number = number_of(item.name);
+            found.highest = std::max(found.highest, number);
+            if (!item.name.ends_with(new_suffix)) found.current = std::max(found.current, number);
+        }
+        return found;
     }
 
     result<> add_items(directory& top, const std::string& path, std::vector<store_item>& to) const {

@@ -3,6 +3,7 @@
 
 #include <lockstep/cluster/embed/make_cluster.hpp>
 #include <lockstep/cluster/embed/real_log_replays.hpp>
+#include <lockstep/cluster/groups/embed/directory_check.hpp>
 #include <lockstep/standard_policies.hpp>
 
 namespace lockstep::embed {
@@ -14,3 +15,5 @@ template made_node make_cluster<standard_policies>(asio_runtime&, report_handler
 
 template std::unique_ptr<lockstep::detail::log_replays> lockstep::detail::open_log_replays(const std::string&,
                                                                                            machine_kind);
+template std::optional<std::string> lockstep::detail::find_start_failure(const std::string&, std::optional<group_id>,
+                                                                         const machine_kind&);

@@ -5,12 +5,19 @@
 #include <lockstep/cluster/machine/machine_state.hpp>
 #include <lockstep/cluster/machine/outcomes/outcome_files.hpp>
 #include <lockstep/cluster/member/newer_format.hpp>
+#include <lockstep/cluster/member/start/new_cluster.hpp>
 
 #include <cstdint>
 #include <string>
 #include <utility>
 
 namespace lockstep {
+
+/// Takes the records of the entries that `log` has after the stored state, which is at `first`.
+inline outcome_format::reader outcome_reader_for(recovered_log log, log_position first) {
+    const bool has_log = continues_from(log, first);
+    return {first, [has_log, all = std::move(log)](log_position at) { return has_log && continues_from(all, at); }};
+}
 
 /// The `detail` of each failure is a whole message. After a failure, the state must not be used any more.
 class replay_check {

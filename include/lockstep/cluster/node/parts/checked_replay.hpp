@@ -38,8 +38,7 @@ public:
         // What a node has recorded before it was outvoted is the wrong past.
         auto job = [from = std::move(files), is_wrong = with_.verdict.outvoted.has_value(), first = machine_.applied(),
                     log = member_.log().opened()](machine_state&) -> result<recorded_outcomes> {
-            const bool has_log = continues_from(log, first);
-            outcome_format::reader all(first, [&](log_position at) { return has_log && continues_from(log, at); });
+            outcome_format::reader all = outcome_reader_for(log, first);
             LOCKSTEP_TRY(is_wrong ? from->discard() : from->read(all));
             return all.finish();
         };

@@ -16,6 +16,7 @@
 #pragma once
 
 #include <lockstep/cluster/machine/applied_machine.hpp>
+#include <lockstep/cluster/machine/store_directory.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
 #include <lockstep/cluster/member/member_options.hpp>
 #include <lockstep/cluster/member/newer_format.hpp>
@@ -134,8 +135,7 @@ private:
     }
 
     void open_on_disk() {
-        with_.verdict.remedy = "Move " + keeper_.snapshots().store().path() +
-                               " away: the node then gets the machine from its log or from another member";
+        with_.verdict.remedy = outvoted_store_remedy(keeper_.snapshots().store().path());
         keeper_.snapshots().store().open([this](const storage_error& error, const bookmark& stored) {
             if (error.code) return refuse_damaged(error);
             stored_ = stored;
