@@ -79,6 +79,8 @@ private:
         else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T> || std::same_as<T, std::string>)
             compare_plain(a, b);
         else if constexpr (ordered_items<T>) compare_in_order(a, b);
+        else if constexpr (is_flat_map<T>) compare_flat_maps(a, b);
+        else if constexpr (is_a<T, std::expected>) compare_outcomes(a, b);
         else if constexpr (hashed_items<T>) compare_by_key(a, b);
         else if constexpr (adapts_container<T>) compare(container_of(a), container_of(b));
         else if constexpr (is_a<T, std::optional> || owning_pointer<T>) compare_targets(a, b);
@@ -132,6 +134,18 @@ private:
             if (first == end) differs("other keys");
             else if (std::none_of(std::next(first), end, is_equal)) compare(item, *first);
         }
+    }
+    template <class T>
+    void compare_flat_maps(const T& a, const T& b) {
+        compare(a.keys(), b.keys());
+        compare(a.values(), b.values());
+    }
+    template <class T>
+    void compare_outcomes(const T& a, const T& b) {
+        if (a.has_value() != b.has_value())
+            return differs(a ? "a value instead of an error" : "an error instead of a value");
+        if (!a.has_value()) compare(a.error(), b.error());
+        else if constexpr (!std::is_void_v<typename T::value_type>) compare(*a, *b);
     }
     template <class T>
     void compare_targets(const T& a, const T& b) {

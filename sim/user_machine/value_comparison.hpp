@@ -5,12 +5,14 @@
 #include <sim/user_machine/aggregate_fields.hpp>
 
 #include <lockstep/base/bytes.hpp>
+#include <lockstep/cluster/machine/newer_types.hpp>
 
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <concepts>
 #include <cstring>
+#include <expected>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -36,8 +38,10 @@ concept is_hashed = requires { typename T::hasher; };
 template <class T>
 concept has_period = requires { typename T::period; };
 template <class T>
-concept ordered_items =
-    std::ranges::forward_range<const T> && !is_hashed<T> && (std::is_array_v<T> || tuple_like<T> || allocates<T>);
+concept is_flat_map = archives::flat_container<T> && archives::has_mapped_type<T>;
+template <class T>
+concept ordered_items = std::ranges::forward_range<const T> && !is_hashed<T> && !is_flat_map<T> &&
+                        (std::is_array_v<T> || tuple_like<T> || allocates<T> || archives::flat_container<T>);
 template <class T>
 concept owning_pointer = (is_a<T, std::unique_ptr> || is_a<T, std::shared_ptr>) && complete<typename T::element_type> &&
                          requires(const T& pointer) { *pointer; };
@@ -58,6 +62,7 @@ struct equality {
         if constexpr (DepthLeft == 0) return false;  // a recursive type
         else if constexpr (has_visible_fields<T>)
             return decltype(visit_fields(std::declval<const T&>(), inner()))::value;
+        else if constexpr (is_a<T, std::expected>) return inner::compiles_for_arguments(std::type_identity<T>());
         else if constexpr (has_items<T>) return inner::template compiles<typename T::value_type>();
         else if constexpr (tuple_like<T> || is_a<T, std::variant> || std::is_trivially_copyable_v<T>)
             return has_period<T> || inner::compiles_for_arguments(std::type_identity<T>());
@@ -83,6 +88,8 @@ public:
         if constexpr (std::floating_point<T>) return a == b || (std::isnan(a) && std::isnan(b));
         else if constexpr (std::is_pointer_v<T>) return true;
         else if constexpr (ordered_items<T>) return same_items(a, b);
+        else if constexpr (is_flat_map<T>) return same(a.keys(), b.keys()) && same(a.values(), b.values());
+        else if constexpr (is_a<T, std::expected>) return same_outcomes(a, b);
         else if constexpr (is_a<T, std::optional>) return a && b ? same(*a, *b) : !a && !b;
         else if constexpr (owning_pointer<T>) return same_targets(a.get(), b.get());
         else if constexpr (is_a<T, std::pair> || is_a<T, std::tuple>)
@@ -101,6 +108,13 @@ private:
         using item = std::ranges::range_value_t<const T>;
         if constexpr (std::same_as<item, T>) return true;  // a JSON value is its own only item
         else return std::ranges::equal(a, b, [this](const item& x, const item& y) { return same(x, y); });
+    }
+    template <class T>
+    bool same_outcomes(const T& a, const T& b) {
+        if (a.has_value() != b.has_value()) return false;
+        if (!a.has_value()) return same(a.error(), b.error());
+        if constexpr (std::is_void_v<typename T::value_type>) return true;
+        else return same(*a, *b);
     }
     template <class T>
     bool same_targets(const T* a, const T* b) {

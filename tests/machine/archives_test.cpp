@@ -16,8 +16,12 @@
 #include <cereal/types/string.hpp>
 #include <cereal/types/tuple.hpp>
 #include <cereal/types/unordered_map.hpp>
+#include <cereal/types/unordered_set.hpp>
 #include <cereal/types/variant.hpp>
 #include <cereal/types/vector.hpp>
+
+#include <flat_map>
+#include <flat_set>
 
 using namespace lockstep;
 
@@ -223,6 +227,19 @@ TEST_CASE("equal keys keep their order") {
     CHECK(read_back<std::multimap<int, char>>(written(map)) == map);
     const std::multiset<int, by_tens> set{11, 12, 13, 1};
     CHECK(read_back<std::multiset<int, by_tens>>(written(set)) == set);
+    CHECK(written(read_back<std::flat_multimap<int, char>>(written(map))) == written(map));
+    CHECK(written(read_back<std::flat_multiset<int, by_tens>>(written(set))) == written(set));
+
+    const auto keeps_order = []<class Unordered>(const Unordered& items) {
+        const auto loaded = read_back<Unordered>(written(items));
+        const auto [first, last] = items.equal_range(1);
+        const auto [first_loaded, last_loaded] = loaded.equal_range(1);
+        return std::equal(first, last, first_loaded, last_loaded);
+    };
+    CHECK(keeps_order(std::unordered_multimap<int, char>(map.begin(), map.end())));
+    using tens = decltype([](int n) { return std::hash<int>()(n / 10); });
+    using same_tens = decltype([](int a, int b) { return a / 10 == b / 10; });
+    CHECK(keeps_order(std::unordered_multiset<int, tens, same_tens>{1, 2, 30, 3}));
 
     std::priority_queue<int, std::vector<int>, by_tens> queue;
     for (int job = 1; job <= 7; ++job) queue.push(job);

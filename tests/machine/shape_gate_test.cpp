@@ -14,6 +14,10 @@
 #include <cereal/types/variant.hpp>
 #include <cereal/types/vector.hpp>
 
+#include <expected>
+#include <flat_map>
+#include <flat_set>
+
 using namespace lockstep;
 
 namespace {
@@ -91,6 +95,8 @@ TEST_CASE("a changed field is a conflict, also where the default value does not 
     CHECK(conflict<std::vector<int>, std::vector<two>>());
     CHECK(conflict<std::pair<std::vector<int>, int>, std::vector<two>>());
     CHECK(conflict<std::map<int, int>, std::map<int, two>>());
+    CHECK(conflict<std::flat_map<int, int>, std::flat_map<int, two>>());
+    CHECK(conflict<std::expected<void, int>, std::expected<void, two>>());
     CHECK(conflict<std::optional<int>, std::optional<two>>());
     CHECK(conflict<std::unique_ptr<int>, std::unique_ptr<two>>());
     CHECK(conflict<std::shared_ptr<int>, std::shared_ptr<two>>());
@@ -105,6 +111,9 @@ TEST_CASE("types with the same bytes have the same shape") {
     CHECK(shape<coloured>() == shape<std::pair<std::string, int>>());
     CHECK(shape<as_minimal_text>() == shape<std::vector<std::uint8_t>>());
     CHECK(shape<std::map<int, int>>() == shape<std::vector<std::array<int, 2>>>());
+    CHECK(shape<std::flat_multimap<int, int>>() == shape<std::map<int, int>>());
+    CHECK(shape<std::flat_set<int>>() == shape<std::vector<int>>());
+    CHECK(shape<std::expected<int, float>>() == shape<std::variant<int, float>>());
     CHECK(shape<behind_a_pointer>() == shape<int>());
     CHECK(shape<int>() == command_shape{{0, mix64(4)}});
 }
@@ -133,6 +142,16 @@ TEST_CASE("of a variant that has grown, only the new alternatives are refused") 
     CHECK(judge({'a', 1.0F}) == shape_gate::verdict::refuse);
     gate.set_agreed(gate.own());
     CHECK(gate.is_open());
+}
+
+TEST_CASE("a command with a flat map is sent while members of release 0.6 remain") {
+    shape_gate gate(kind_of<taker_of<std::flat_map<int, int>>>());
+    const command_shape only_a_length{{0, mix64(64)}};
+    gate.set_agreed({{1, only_a_length}});
+    CHECK(gate.is_open());
+    CHECK(gate.conflicting_version() == 0);
+    gate.set_agreed({{1, shape<std::flat_map<int, float>>()}});
+    CHECK(gate.conflicting_version() == 1);
 }
 
 TEST_CASE("a majority sets the first shape, and only all members change it") {

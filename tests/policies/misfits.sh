@@ -25,8 +25,9 @@ machines=(
     "needs \`answer apply|$saves int apply(int, int);"
     "command and answer need|$saves using answer = nothing; nothing apply(int);"
 )
+# Each is the type of a field, in which `bare` lacks serialize().
+fields=('bare' 'lockstep::feed<bare>' 'std::variant<int, bare>' 'std::expected<int, bare>' 'bare*' 'std::span<bare>')
 programs=(
-    "one of these fields cannot be serialized|lockstep::cluster<with_feed> node(on, {});"
     "void(lockstep::error_code, Result)|counting.async_apply(1, [](lockstep::error_code) {});"
     "signature void(lockstep::error_code)|counting.async_start([] {});"
 )
@@ -36,6 +37,7 @@ source_text() {
     echo '#include <lockstep/shared_folder.hpp>'
     echo '#include <lockstep/cluster.hpp>'
     echo '#include <lockstep/feed.hpp>'
+    echo '#include <cereal/types/variant.hpp>'
     echo 'struct nothing {};'
     echo 'struct adding { using command = int; using answer = int; int apply(int); };'
     echo 'template <class Fitting> struct without_constructor : Fitting { without_constructor(); };'
@@ -49,8 +51,11 @@ source_text() {
         echo "    lockstep::cluster<machine>(on, {}).async_apply(1, [](lockstep::error_code, machine::answer) {}); } }"
     done
     echo "struct saving : adding { $saves };"
-    echo 'struct event { int number; };'
-    echo 'struct with_feed : adding { lockstep::feed<event> events; void serialize(auto& ar) { ar(events); } };'
+    for i in "${!fields[@]}"; do
+        echo "namespace misfit_field_$i { struct bare { int number; };"
+        echo "struct machine : adding { ${fields[i]} field; void serialize(auto& ar) { ar(field); } };"
+        echo "void use(boost::asio::any_io_executor on) { lockstep::cluster<machine> node(on, {}); } }"
+    done
     for i in "${!programs[@]}"; do
         echo "void call_$i(boost::asio::any_io_executor on, lockstep::cluster<saving>& counting) { ${programs[i]#*|} }"
     done
@@ -67,5 +72,7 @@ cases+=("${machines[@]}" "${programs[@]}")
 for case in "${cases[@]}"; do
     [[ $(grep -cF "${case%|*}" <<<"$errors") == 1 ]] || fail "expected one error with: ${case%|*}"
 done
-[[ $(wc -l <<<"$errors") == "${#cases[@]}" ]] || fail "further errors follow"
-(($(wc -l <<<"$output") <= 30 * ${#cases[@]})) || fail "the messages are too long"
+[[ $(grep -c 'a field cannot be serialized' <<<"$errors") == "${#fields[@]}" ]] || fail "expected one for each field"
+count=$((${#cases[@]} + ${#fields[@]}))
+[[ $(wc -l <<<"$errors") == "$count" ]] || fail "further errors follow"
+(($(wc -l <<<"$output") <= 30 * ${#cases[@]} + 50 * ${#fields[@]})) || fail "the messages are too long"

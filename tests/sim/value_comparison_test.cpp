@@ -9,7 +9,10 @@
 #include <any>
 #include <atomic>
 #include <chrono>
+#include <expected>
 #include <filesystem>
+#include <flat_map>
+#include <flat_set>
 #include <limits>
 #include <map>
 #include <mutex>
@@ -126,6 +129,10 @@ TEST_CASE("a field that differs is found at any depth, without operator==") {
     CHECK(tells_apart<std::vector<plain>>({one}, {two}));
     CHECK(tells_apart<std::array<plain, 1>>({one}, {two}));
     CHECK(tells_apart<std::map<int, plain>>({{0, one}}, {{0, two}}));
+    CHECK(tells_apart<std::flat_map<int, plain>>({{0, one}}, {{0, two}}));
+    CHECK(tells_apart<std::flat_set<int>>({1}, {2}));
+    CHECK(tells_apart<std::expected<plain, int>>(one, two));
+    CHECK(tells_apart<std::expected<void, plain>>(std::unexpected(one), std::unexpected(two)));
     CHECK(tells_apart<std::optional<plain>>(one, two));
     CHECK(tells_apart<std::variant<int, plain>>(one, two));
     CHECK(tells_apart(std::make_unique<plain>(one), std::make_unique<plain>(two)));

@@ -76,6 +76,8 @@ struct machine_kind {
     shared_bytes (*answer_in)(const shared_bytes&, std::uint32_t from, std::uint32_t to) = nullptr;
     /// Decodes a command, and writes it again.
     void (*rewrite_command)(const shared_bytes& command, std::uint32_t version, byte_sink& to) = nullptr;
+    /// What release 0.6 tells in place of `shape`.
+    command_shape (*former_shape)(std::uint32_t version) = nullptr;
 };
 
 }  // namespace lockstep

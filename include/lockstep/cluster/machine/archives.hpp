@@ -6,6 +6,7 @@
 #include <lockstep/base/endian.hpp>
 #include <lockstep/cluster/machine/byte_pipes.hpp>
 #include <lockstep/cluster/machine/missing_header.hpp>
+#include <lockstep/cluster/machine/newer_types.hpp>
 #include <lockstep/cluster/machine/value_roles.hpp>
 
 #include <cereal/cereal.hpp>
@@ -17,6 +18,7 @@
 #include <concepts>
 #include <cstdint>
 #include <deque>
+#include <flat_map>
 #include <forward_list>
 #include <limits>
 #include <list>
@@ -28,6 +30,8 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 namespace lockstep::archives {
@@ -49,9 +53,7 @@ public:
 
     template <class... T>
     basic_writer& operator()(T&&... values) {
-        if constexpr ((lockstep::detail::lacks_output_header<T, basic_writer> || ...))
-            lockstep::detail::ask_for_header<std::remove_cvref_t<T>...>();
-        else (put(std::forward<T>(values)), ...);
+        (put(std::forward<T>(values)), ...);
         return *this;
     }
     basic_writer& operator&(auto&& value) { return (*this)(std::forward<decltype(value)>(value)); }
@@ -89,7 +91,9 @@ private:
     void put(T&& value) {
         constexpr value_role role = lockstep::detail::role_of<std::remove_cvref_t<T>, basic_writer>();
         if (hasher()) hasher()->enter(role, std::addressof(value), sizeof value);
-        basic_writer::OutputArchive::operator()(std::forward<T>(value));
+        using type = lockstep::detail::serialized_type_t<T>;
+        if constexpr (lockstep::detail::lacks_serializer<type, basic_writer>) lockstep::detail::refuse_field<type>();
+        else basic_writer::OutputArchive::operator()(std::forward<T>(value));
         if (hasher()) hasher()->leave();
     }
 
@@ -125,10 +129,19 @@ public:
 
     template <class... T>
     reader& operator()(T&&... values) {
-        if constexpr ((lockstep::detail::lacks_input_header<T, reader> || ...))
-            lockstep::detail::ask_for_header<std::remove_cvref_t<T>...>();
-        else InputArchive::operator()(std::forward<T>(values)...);
+        (operator&(std::forward<T>(values)), ...);
         return *this;
+    }
+    template <class T>
+    reader& operator&(T&& value) {
+        using type = lockstep::detail::serialized_type_t<T>;
+        if constexpr (lockstep::detail::lacks_serializer<type, reader>) lockstep::detail::refuse_field<type>();
+        else InputArchive::operator()(std::forward<T>(value));
+        return *this;
+    }
+    template <class T>
+    reader& operator>>(T&& value) {
+        return operator&(std::forward<T>(value));
     }
 
     template <class T>
@@ -260,21 +273,23 @@ void load(reader& ar, std::forward_list<T, Allocator>& items) {
 
 template <class Key, class T, class Compare, class Allocator>
 void load(reader& ar, std::multimap<Key, T, Compare, Allocator>& items) {
-    items.clear();
-    for (std::size_t left = ar.read_length(); left > 0; --left) {
-        auto key = Key();
-        ar(key);
-        ar(items.emplace_hint(items.end(), std::move(key), T())->second);
-    }
+    load_keyed(ar, items);
+}
+template <class Key, class T, class Compare, class Keys, class Values>
+void load(reader& ar, std::flat_multimap<Key, T, Compare, Keys, Values>& items) {
+    load_keyed(ar, items);
 }
 template <class Key, class Compare, class Allocator>
 void load(reader& ar, std::multiset<Key, Compare, Allocator>& items) {
-    items.clear();
-    for (std::size_t left = ar.read_length(); left > 0; --left) {
-        auto key = Key();
-        ar(key);
-        items.emplace_hint(items.end(), std::move(key));
-    }
+    load_keyed(ar, items);
+}
+template <class Key, class T, class Hash, class Equal, class Allocator>
+void load(reader& ar, std::unordered_multimap<Key, T, Hash, Equal, Allocator>& items) {
+    load_keyed(ar, items);
+}
+template <class Key, class Hash, class Equal, class Allocator>
+void load(reader& ar, std::unordered_multiset<Key, Hash, Equal, Allocator>& items) {
+    load_keyed(ar, items);
 }
 template <class T, class Container, class Compare>
 void load(reader& ar, std::priority_queue<T, Container, Compare>& items) {

@@ -20,8 +20,8 @@ constexpr bool reject_machine() {
     constexpr bool fits = replicable<M>;
     constexpr bool is_for_disk = commits_bookmarks<M> || makes_checkpoints<M> || requires(M& m) { m.bookmark(); };
     if constexpr (!serializable<typename M::command> || !serializable<typename M::answer>)
-        static_assert(fits, "a machine's command and answer need a default constructor and serialize(), or the header "
-                            "of their type from cereal/types/: see docs/concepts/replicable.md");
+        static_assert(fits, "a machine's command and answer need a default constructor and serialize(), or cereal's "
+                            "header for their type if there is one: see docs/concepts/replicable.md");
     else if constexpr (!applies_commands<M>)
         static_assert(fits, "a machine needs `answer apply(const command&)`, which may take a log_index or a const "
                             "apply_context& too: see docs/concepts/replicable.md");

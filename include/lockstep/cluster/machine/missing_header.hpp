@@ -1,52 +1,43 @@
-// Names the usual reason why cereal cannot serialize a standard type. cereal's own error advises writing serialize().
+// Says in one short compile error that a field cannot be serialized. cereal's own errors are long, come once for each
+// archive, and do not mention the usual reason, which is a missing header.
 #pragma once
 
 #include <cereal/cereal.hpp>
 
-#include <tuple>
 #include <type_traits>
-#include <variant>
-
-namespace lockstep {
-template <class Event>
-class feed;
-}
 
 namespace lockstep::detail {
 
-/// A feed always has serialize(), so it is judged by its event. Otherwise cereal would fail deep inside the feed.
+/// The type whose serialize() cereal calls for a field.
 template <class T>
-struct judged_part {
+struct serialized_type {
     using type = T;
 };
-template <class Event>
-    requires(!std::is_empty_v<Event>)
-struct judged_part<feed<Event>> {
-    using type = Event;
-};
+template <class Base>
+struct serialized_type<cereal::base_class<Base>> : serialized_type<std::remove_cv_t<Base>> {};
+template <class Base>
+struct serialized_type<cereal::virtual_base_class<Base>> : serialized_type<std::remove_cv_t<Base>> {};
 template <class T>
-using judged_part_t = typename judged_part<std::remove_cvref_t<T>>::type;
+struct serialized_type<cereal::DeferredData<T>> : serialized_type<std::remove_cvref_t<T>> {};
 
-// clang-format off
-template <class T>
-concept like_standard_type = std::is_class_v<T> && !std::is_empty_v<T> &&
-    (requires { typename T::value_type; } || requires { typename T::element_type; } ||
-     requires { typename T::period; } || requires { std::tuple_size<T>::value; } ||
-     requires { std::variant_size<T>::value; });
+template <class Field>
+using serialized_type_t = typename serialized_type<std::remove_cvref_t<Field>>::type;
 
 template <class T, class Archive>
-concept lacks_output_header = like_standard_type<std::remove_cvref_t<T>> &&
-    !cereal::traits::is_output_serializable<judged_part_t<T>, Archive>::value;
-template <class T, class Archive>
-concept lacks_input_header = like_standard_type<std::remove_cvref_t<T>> &&
-    !cereal::traits::is_input_serializable<judged_part_t<T>, Archive>::value;
-// clang-format on
+using serializer_count =
+    std::conditional_t<Archive::is_saving::value, cereal::traits::detail::count_output_serializers<T, Archive>,
+                       cereal::traits::detail::count_input_serializers<T, Archive>>;
 
-template <class... Fields>
-void ask_for_header() {
-    static_assert(sizeof...(Fields) == 0,
-                  "one of these fields cannot be serialized. Include cereal's header for each standard type, such as "
-                  "<cereal/types/vector.hpp>. A type of your own needs serialize(): see docs/concepts/replicable.md");
+/// cereal itself explains why two serializers are too many.
+template <class T, class Archive>
+concept lacks_serializer = std::is_pointer_v<T> || (!std::is_empty_v<T> && serializer_count<T, Archive>::value == 0);
+
+/// Depends on no archive, so the compiler reports each type once.
+template <class T>
+void refuse_field() {
+    static_assert(false,
+                  "a field cannot be serialized. Give its type serialize(), or include cereal's header for that type "
+                  "if there is one, such as <cereal/types/vector.hpp>: see docs/concepts/replicable.md");
 }
 
 }  // namespace lockstep::detail

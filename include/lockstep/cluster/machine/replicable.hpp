@@ -239,6 +239,7 @@ machine_kind kind_of() {
     kind.has_time = applies_with_context<M> || has_timers<M>;
     kind.ignored_members = detail::ignored_members_of<M>(has_timers<M>);
     kind.shape = &archives::shape_archive::shape_of<command>;
+    kind.former_shape = &archives::shape_archive::former_shape_of<command>;
     kind.keeps_to = &archives::shape_archive::keeps_to<command>;
     if constexpr (!has_one_version<M>) {
         kind.older_answer = &archives::without_loss<typename M::answer>;

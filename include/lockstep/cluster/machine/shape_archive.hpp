@@ -13,6 +13,7 @@
 #include <concepts>
 #include <cstdint>
 #include <deque>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <span>
@@ -55,6 +56,14 @@ public:
     template <class T>
     static command_shape shape_of(std::uint32_t version) {
         shape_archive ar(version, nullptr);
+        ar.add_part<T>(0);
+        return std::move(ar.parts_);
+    }
+    /// The shape that release 0.6 tells for the same command. It did not look into flat containers.
+    template <class T>
+    static command_shape former_shape_of(std::uint32_t version) {
+        shape_archive ar(version, nullptr);
+        ar.enters_flat_ = false;
         ar.add_part<T>(0);
         return std::move(ar.parts_);
     }
@@ -112,6 +121,17 @@ public:
     void add_class_version(std::uint32_t version) {
         add(token_of<std::uint32_t>);
         if (version != 0) layout_.add_condition(version);
+    }
+
+    template <class T, class Error>
+    void visit_expected(const std::expected<T, Error>& outcome) {
+        const void* const tag = &type_tag<std::expected<T, Error>>;
+        add(choice);
+        layout_.open("one_of");
+        if constexpr (std::is_void_v<T>) visit_alternative<std::monostate>(tag, 0, nullptr);
+        else visit_alternative(tag, 0, outcome.has_value() ? std::addressof(*outcome) : nullptr);
+        visit_alternative(tag, 1, outcome.has_value() ? nullptr : std::addressof(outcome.error()));
+        layout_.close();
     }
 
 private:
@@ -182,6 +202,13 @@ private:
         if constexpr (std::integral<T> || std::is_enum_v<T>) layout_.note_value(value);
         if constexpr (fixed_array<T>)
             if (finds_layout_) return visit_array(std::span(value));
+        if constexpr (flat_container<T>)
+            if (enters_flat_) return visit_items(value);
+        if constexpr (requires {
+                          typename T::value_type;
+                          value.cshift(0);
+                      })  // a valarray
+            if (finds_layout_) return add_group<typename T::value_type>(list, "list");
         if constexpr (number<T>) add_number<T>();
         else if constexpr (container<T>) visit_items(value);
         else if constexpr (std::is_base_of_v<cereal::traits::detail::BaseCastBase, T>) visit(*value.base_ptr);
@@ -255,7 +282,7 @@ private:
 
     template <class T>
     void visit_items(const T& items) {
-        if constexpr (requires { typename T::mapped_type; }) {
+        if constexpr (has_mapped_type<T>) {
             if (!walks_value_) return add_group<typename T::key_type, typename T::mapped_type>(list, "list");
             for (const auto& [key, value] : items) (*this)(key, value);
         } else {
@@ -300,6 +327,7 @@ private:
     bool uses_unknown_ = false;
     layout_notes layout_;  ///< is complete only if `finds_layout_`
     bool finds_layout_ = false;
+    bool enters_flat_ = true;
     bool can_be_saved_ = false;  ///< the value that is walked, as it is
 };
 
@@ -323,6 +351,10 @@ void save(shape_archive& ar, const cereal::SizeTag<T>& tag) {
 template <class T>
 void save(shape_archive& ar, const cereal::BinaryData<T>& block) {
     ar.add_block<item_of<T>>(block.size / sizeof(item_of<T>));
+}
+template <class T, class Error>
+void save_expected(shape_archive& ar, const std::expected<T, Error>& outcome) {
+    ar.visit_expected(outcome);
 }
 template <class T>
 void serialize(shape_archive& ar, cereal::NameValuePair<T>& named) {

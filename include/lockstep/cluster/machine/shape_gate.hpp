@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <ranges>
 #include <string>
 #include <utility>
 
@@ -27,14 +28,21 @@ class shape_gate {
 public:
     enum class verdict : std::uint8_t { send, wait, refuse };
 
-    explicit shape_gate(const machine_kind& kind) : own_(shapes_of(kind)), keeps_to_(kind.keeps_to) {}
+    explicit shape_gate(const machine_kind& kind) : own_(shapes_of(kind)), keeps_to_(kind.keeps_to) {
+        if (kind.former_shape == nullptr) return;
+        for (const std::uint32_t version : own_ | std::views::keys)
+            if (version != timed_shape_version)
+                run_guarded([&] { former_.emplace(version, kind.former_shape(version)); });
+    }
 
     const command_shapes& own() const noexcept { return own_; }
     void set_agreed(const command_shapes& agreed) {
         agreed_ = agreed;
+        for (const auto& [version, former] : former_)
+            if (agreed.contains(version) && agreed.at(version) == former) agreed_[version] = own_.at(version);
         has_marks_ = true;
         is_open_ = std::ranges::all_of(own_, [&](const auto& mine) {
-            return agreed.contains(mine.first) && agreed.at(mine.first) == mine.second;
+            return agreed_.contains(mine.first) && agreed_.at(mine.first) == mine.second;
         });
     }
 
@@ -79,6 +87,7 @@ private:
     }
 
     command_shapes own_;
+    command_shapes former_;  ///< count as `own_`, since they stay agreed until all members have left release 0.6
     decltype(machine_kind::keeps_to) keeps_to_;
     command_shapes agreed_;
     bool has_marks_ = false;

@@ -1,13 +1,14 @@
 // Tells a state_hasher the role of each type that cereal serializes.
 #pragma once
 
-#include <lockstep/cluster/machine/missing_header.hpp>
 #include <lockstep/cluster/machine/state_hasher.hpp>
 
 #include <cereal/cereal.hpp>
 
 #include <queue>
+#include <tuple>
 #include <type_traits>
+#include <variant>
 
 namespace cereal::memory_detail {
 template <class T>
@@ -20,6 +21,14 @@ template <class T, template <class...> class Template>
 inline constexpr bool is_instance_of = false;
 template <class... Arguments, template <class...> class Template>
 inline constexpr bool is_instance_of<Template<Arguments...>, Template> = true;
+
+// clang-format off
+template <class T>
+concept like_standard_type = std::is_class_v<T> && !std::is_empty_v<T> &&
+    (requires { typename T::value_type; } || requires { typename T::element_type; } ||
+     requires { typename T::period; } || requires { std::tuple_size<T>::value; } ||
+     requires { std::variant_size<T>::value; });
+// clang-format on
 
 template <class T, class Archive>
 consteval value_role role_of() {
