@@ -121,4 +121,28 @@ TEST_CASE("a follower keeps its cursor when it is cancelled, or its node ends") 
     CHECK(errors == std::vector<error_code>{asio::error::operation_aborted, errc::halted});
 }
 
+TEST_CASE("a follower from before a cluster was founded anew is told that it has missed events") {
+    nodes n(1);
+    auto options = n.options(1);
+    auto node = n.started<ticker>(options);
+    get(node->async_apply(3, use_future));
+    node.reset();
+    options.found_anew = "rescue";
+    node = n.started<ticker>(options);
+    const auto follow = [&](std::uint64_t cursor) {
+        return get(async_follow(*node, &ticker::ticks, cursor, use_future));
+    };
+    CHECK(follow(5).missed);  // before any new event
+    const std::uint64_t first = get(node->async_read([](const ticker& t) { return t; }, use_future)).ticks.cursor();
+    CHECK(first >= 1'000'000'000'000);
+
+    get(node->async_apply(4, use_future));
+    if (GENERATE(false, true)) get(node->async_snapshot(use_future));
+    node.reset();
+    node = n.started<ticker>(options);
+    CHECK(follow(first).events == counted(first, 4));
+    CHECK(follow(5).missed);
+    CHECK(follow(first + 1'000'000'000).missed);  // of another cluster from the same backup
+}
+
 }  // namespace feed_test

@@ -75,7 +75,7 @@ TEST_CASE("the backup of one node founds a new cluster, which grows again") {
     n.write(2, "in the snapshot");
     if (GENERATE(false, true)) get(n[2].async_snapshot(use_future));
     n.write(2, "in the log");
-    n.destroy(2);
+    for (const std::uint64_t id : {1U, 2U, 3U}) n.destroy(id);
     auto options = n.options(2);
     options.directory = n.directory(20);
     options.found_anew = "from the backup";
@@ -91,7 +91,6 @@ TEST_CASE("the backup of one node founds a new cluster, which grows again") {
     n.destroy(2);
     n.start(options);
     CHECK(n.write(4, "newer") == 4);
-    CHECK(n.write(1, "old") == 3);
 }
 
 TEST_CASE("the third member votes when its addition completes") {

@@ -67,21 +67,27 @@ TEST_CASE("three nodes that stop at a command are rescued by a rewind") {
     CHECK(commands_in(diary_history(dropped_file(n.directory(2), bad - 1))) == line_list{"throw"});
 }
 
-TEST_CASE("a rewound cluster shares no client, term or command with former members that go on") {
+TEST_CASE("a rewound cluster shares no client, term or command with former members, which then stop") {
     nodes n(3);
     n.start_all();
     n.write(1, "kept");
     write_and_stop(n, {"dropped"});
     const log_index kept = index_of(diary_history(n.directory(1)), "kept");
-    n.start(rewinding(n.options(1), kept));
-    const client_id client = get(n[1].async_open_session(use_future));
-
-    for (int i = 0; i < 20; ++i) CHECK(get(n[2].async_open_session(use_future)) < client);
     CHECK(n.write(3, "old") == 3);
+    check_failed_start(n, rewinding(n.options(1), kept), errc::refused, "the cluster is alive");
+    const client_id old_client = get(n[2].async_open_session(use_future));
+    const term old_term = n.status(2).term;
+    for (const std::uint64_t id : {2U, 3U}) n.destroy(id);
+
+    n.start(rewinding(n.options(1), kept));
+    CHECK(get(n[1].async_open_session(use_future)) > old_client);
     CHECK(n.write(1, "new") == 2);
-    CHECK(n.status(1).term.value > n.status(2).term.value + 1000);
+    CHECK(n.status(1).term.value > old_term.value + 1000);
+    check_failed_start(n, rewinding(n.options(2), kept), errc::refused, "already founded anew");
+    CHECK(error_of(n.start(2).async_stopped(use_future)) == errc::wrong_cluster);
     CHECK(lines_of(n[1]) == line_list{"kept", "new"});
-    CHECK(lines_of(n[2]) == line_list{"kept", "dropped", "old"});
+    n.destroy(2);
+    CHECK(commands_in(diary_history(n.directory(2))) == line_list{"kept", "dropped", "old"});
 }
 
 TEST_CASE("the file of a dropped log has the state at the rewind and all later commands") {
@@ -149,7 +155,7 @@ TEST_CASE("a rewind to a command that throws drops nothing") {
     CHECK(lines_of(n.start(rewinding(n.options(1), bad - 1))).empty());
 }
 
-TEST_CASE("a node warns that a name which has founded its cluster cannot rewind it") {
+TEST_CASE("a name that has acted is refused with another index") {
     nodes n(1);
     n.start_all();
     write_and_stop(n, {"kept"});
@@ -157,14 +163,14 @@ TEST_CASE("a node warns that a name which has founded its cluster cannot rewind 
     write_and_stop(n, {"mistake"});
     const log_index kept = index_of(diary_history(n.directory(1)), "kept");
     SECTION("the same name") {
-        CHECK(lines_of(n.start(rewinding(n.options(1), kept, "first"))) == line_list{"kept", "mistake"});
-        CHECK(n.reported("needs a new name"));
+        check_failed_start(n, rewinding(n.options(1), kept, "first"), errc::invalid_argument, "needs a new name");
+        CHECK(lines_of(n.start(rewinding(n.options(1), log_index{}, "first"))) == line_list{"kept", "mistake"});
     }
     SECTION("a new name, which then stays set") {
         n.start(rewinding(n.options(1), kept, "second"));
         n.destroy(1);
+        check_failed_start(n, rewinding(n.options(1), kept - 1, "second"), errc::invalid_argument, "already acted");
         CHECK(lines_of(n.start(rewinding(n.options(1), kept, "second"))) == line_list{"kept"});
-        CHECK_FALSE(n.reported("needs a new name"));
     }
 }
 

@@ -131,6 +131,24 @@ TEST_CASE("a sole founder that has lost its directory does not start while a mem
     CHECK(!std::filesystem::exists(n.directory(1)));
 }
 
+TEST_CASE("founders that have all lost their directories found no cluster while a later member dials them") {
+    nodes n(2);
+    n.start_all();
+    n.start(3);
+    get(n[1].async_add_member({node_id(3), n.address(3)}, use_future));
+    lines_of(n[3]);
+    for (const std::uint64_t id : {1U, 2U, 3U}) n.destroy(id);
+    for (const std::uint64_t id : {1U, 2U}) {
+        std::filesystem::remove_all(n.directory(id));
+        auto options = n.options(id);
+        options.founding_wait = 1h;
+        n.start(options);
+    }
+    CHECK(error_of(n[1].async_apply("to an empty cluster", within(1500ms), use_future)));
+    n.start(3);
+    get(n[1].async_wait_status([](const cluster_status& s) { return s.members.size() == 3; }, use_future));
+}
+
 TEST_CASE("a node that restarts without a majority shows what it had applied, and catches up later") {
     nodes n(2);
     n.start_all();

@@ -71,6 +71,7 @@ TEST_CASE("every identity is decoded unchanged") {
         if (round % 3 == 0) identity.written_to.subvolume = static_cast<std::uint64_t>(round) << 32;
         identity.configured = round % 5 == 0;
         identity.has_budget = round % 7 == 0;
+        if (identity.founding && round % 11 == 0) identity.founding->predecessors = {{cluster_id::from(1, 2)}};
         const auto decoded = decode_identity(encode_identity(identity));
         REQUIRE(decoded.has_value());
         REQUIRE(*decoded == identity);
@@ -78,15 +79,17 @@ TEST_CASE("every identity is decoded unchanged") {
 }
 
 TEST_CASE("truncated, damaged and newer identities are rejected") {
-    torture(encode_identity(example()), decode_identity, encode_identity, 5);
-    torture(encode_identity(node_identity{}), decode_identity, encode_identity, 5);
+    torture(encode_identity(example()), decode_identity, encode_identity, 6);
+    torture(encode_identity(node_identity{}), decode_identity, encode_identity, 6);
     auto located = example();
     located.written_to = {5, 6};
-    torture(encode_identity(located), decode_identity, encode_identity, 5);
+    torture(encode_identity(located), decode_identity, encode_identity, 6);
     located.written_to.subvolume = 7;
-    torture(encode_identity(located), decode_identity, encode_identity, 5);
+    torture(encode_identity(located), decode_identity, encode_identity, 6);
     located.configured = true;
-    torture(encode_identity(located), decode_identity, encode_identity, 5);
+    torture(encode_identity(located), decode_identity, encode_identity, 6);
+    located.founding->predecessors = {{cluster_id::from(1, 2), log_index(3)}};
+    torture(encode_identity(located), decode_identity, encode_identity, 6);
     values v(22);
     for (int round = 0; round < 20; ++round)
         fuzz(v.random(), encode_identity(v.identity()), 2000, decode_identity, encode_identity);

@@ -1,8 +1,10 @@
 // Members that join, are replaced and leave. The names of the machines are not their node ids.
 #include <tests/node/changing_cluster.hpp>
 
+#include <deque>
 #include <filesystem>
 #include <string>
+#include <vector>
 
 using namespace replicated_test;
 
@@ -415,16 +417,71 @@ TEST_CASE("the survivor of a lost majority founds a new cluster once, which the 
     CHECK(c.add(2, 3).starts_with("node 3 cannot be added"));
     for (const std::uint64_t id : {1u, 3u, 4u}) REQUIRE_FALSE(c.run(id).code);
     REQUIRE(c.add(2, 4) == "done");
-    for (int i = 0; i < 2; ++i) REQUIRE(commits(c, 1));
+    for (const std::uint64_t id : {1u, 3u}) {
+        REQUIRE(c.rt.run_until([&] { return c.at(id).node->failed(); }));
+        CHECK(c.at(id).observer.tell("has a successor"));
+    }
     for (const std::uint64_t id : {2u, 4u}) REQUIRE_FALSE(c.run(id, anew).code);
     REQUIRE(commits(c, 4));
     CHECK(roles(c, 4) == "2 (4)");
     CHECK(c.at(4).machine.commands.size() == 3);
-    CHECK(roles(c, 1) == "1 2 3");
 
-    REQUIRE_FALSE(c.run(4, [](replicated_options& o) { o.found_anew = "after the flood"; }).code);
+    const auto again = [](replicated_options& o) { o.found_anew = "after the flood"; };
+    CHECK(says(c.run(4, again), "the cluster is alive"));
+    c.members.erase(2);
+    REQUIRE_FALSE(c.run(4, again).code);
     CHECK(roles(c, 4) == "4");
     CHECK(c.run(5, anew).option == start_option::found_anew);
+}
+
+TEST_CASE("an earlier name founds nothing again, not even on a member that has joined later") {
+    founded_cluster c;
+    REQUIRE(c.all_have(1));
+    c.members.clear();
+    const auto named = [](const char* name) { return [name](replicated_options& o) { o.found_anew = name; }; };
+    for (const char* name : {"first", "second"}) REQUIRE_FALSE(c.run(2, named(name)).code);
+    REQUIRE_FALSE(c.run(4).code);
+    REQUIRE(c.add(2, 4) == "done");
+    REQUIRE(commits(c, 4));
+    for (const std::uint64_t id : {2u, 4u}) REQUIRE_FALSE(c.run(id, named("first")).code);
+    REQUIRE(commits(c, 4));
+    CHECK(roles(c, 4) == "2 (4)");
+
+    REQUIRE_FALSE(c.run(1).code);
+    CHECK(c.rt.run_until([&] { return c.at(1).node->failed(); }));  // two rescues later
+    CHECK(says(c.run(3, named("first")), "already founded anew"));
+}
+
+TEST_CASE("two members that found anew at the same time are both refused") {
+    founded_cluster c;
+    REQUIRE(c.all_have(1));
+    c.members.clear();
+    std::deque<test_cluster::member> both;
+    std::vector<start_result> results;
+    for (const std::uint64_t id : {1u, 2u}) {
+        replicated_options o = c.options(id);
+        o.found_anew = "shared";
+        test_cluster::member& m = both.emplace_back(c.net);
+        m.node.emplace(o, m.machine, c.rt, c.fs, m.streams, m.observer);
+        m.node->start([&](const start_result& why) { results.push_back(why); });
+    }
+    REQUIRE(c.rt.run_until([&] { return results.size() == 2; }));
+    for (const start_result& why : results) CHECK(says(why, "on one node only"));
+}
+
+TEST_CASE("the former members of a cluster with keys stop when they reach its successor") {
+    keyed_cluster c(3);
+    REQUIRE(commits(c, 3));
+    c.members.clear();
+    c.adjust = [](replicated_options& o) { o.found_anew = "rescue"; };
+    REQUIRE_FALSE(c.run(3).code);
+    REQUIRE_FALSE(c.run(1).code);
+    REQUIRE(c.rt.run_until([&] { return c.at(1).node->failed(); }));
+    CHECK(c.at(1).observer.tell("has a successor"));
+
+    c.members.clear();  // the stop has destroyed nothing
+    for (const std::uint64_t id : {1u, 2u}) REQUIRE_FALSE(c.run(id).code);
+    CHECK(commits(c, 1));
 }
 
 TEST_CASE("a backup of a member with a key founds a cluster beside the original, and invites") {

@@ -156,7 +156,10 @@ private:
             return state_type::open(fs, options, request, /*is_of_machine=*/false);
         };
         start_.open(std::move(job), [this](const typename state_type::opened& opened) {
-            member_.open_log({}, [this, with = opened.start()]() mutable { member_.start(std::move(with)); });
+            member_.open_log({}, [this, with = opened.start()]() mutable {
+                start_.ask_before_leaving(with, inquiry::brief);
+                member_.start(std::move(with));
+            });
         });
     }
 

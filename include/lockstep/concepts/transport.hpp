@@ -67,6 +67,8 @@ struct peer_list {
     known_badges badges{};   ///< a transport may ignore them
     /// Of nodes that are no peers: this one, and those that it admits as guests if links need certificates.
     std::map<node_id, std::string> other_addresses{};
+    /// The clusters from which this one was founded anew. A transport may tell their members: see `succeeded`.
+    std::set<cluster_id> predecessors{};
 };
 
 /// The identity that each end of a connection sends in the handshake. Peers are identified by id, not by address.
@@ -131,6 +133,9 @@ struct transport_callbacks {
     /// All connections with the peer have ended, and it has refused a new one or has no address. So its process has
     /// probably ended. Called once for each such loss, after `disconnected`. May be empty. A transport need not detect it.
     unique_function<void(node_id)> gone;
+    /// The node at this peer's address has this node's cluster among its `predecessors`. Called at each attempt. May be
+    /// empty. A transport need not detect this.
+    unique_function<void(node_id by)> succeeded;
 };
 
 /// A `transport` carries frames between nodes on two channels, with one connection per channel.

@@ -94,7 +94,7 @@ private:
         const auto from_owner = owner_.lock();
         if (!m || !from_owner) return broken(errc::corrupt);
         if constexpr (may_be_certified)
-            if (hub_->is_certified)
+            if (hub_->is_certified && !is_of_predecessor(m->from, hub_->peers))
                 if (const auto why = judge_certificate(connection_->inner(), m->from, hub_->self, hub_->peers))
                     return refuse_certificate(*m, *why);
         key_ = connection_->peer_key();

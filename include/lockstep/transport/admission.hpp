@@ -23,6 +23,11 @@ inline bool still_admitted(const peer_list& list, const hello& peer, const publi
 /// Whether `peer` was a member of the cluster of `self`, and is none any more.
 LOCKSTEP_DECL bool was_removed(const hello& peer, const hello& self, const peer_list& list);
 
+/// Whether the cluster of `list` was founded anew from that of `peer`.
+inline bool is_of_predecessor(const hello& peer, const peer_list& list) {
+    return list.predecessors.contains(peer.cluster);
+}
+
 struct rejection {
     refusal_message answer;
     std::string problem;  ///< for the operator of the refusing node; empty if only the dialler reports this refusal
@@ -37,6 +42,12 @@ LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const
 inline bool proves_removal(const refusal_message& m, const hello& self, bool keyed) {
     if (m.reason != refusal_reason::removed || self.cluster.empty()) return false;
     return keyed || m.from.cluster == self.cluster;
+}
+
+/// Whether the dialler `self` may believe that its cluster has a successor. It has already checked the sender's key or
+/// certificate, if its links have any.
+inline bool proves_succession(const refusal_message& m, const hello& self) {
+    return m.reason == refusal_reason::succeeded && !self.cluster.empty() && m.from.cluster == self.cluster;
 }
 
 // Lines for the operator of a dialler that gives up by itself.

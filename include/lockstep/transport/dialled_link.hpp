@@ -302,6 +302,11 @@ private:
             retry("it says that this node was removed");
             return hub_->callbacks.removed(peer_.node);
         }
+        if (hub_->callbacks.succeeded && proves_succession(why, hub_->self)) {
+            ++hub_->counters.rejected;
+            retry(describe(why, hub_->self, peer_));
+            return hub_->callbacks.succeeded(peer_.node);
+        }
         if (why.reason == refusal_reason::certificate_required || why.reason == refusal_reason::wrong_host)
             return own_certificate_refused(why);
         // A member that the peer knows is about to tell it of this node.

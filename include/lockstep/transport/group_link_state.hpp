@@ -23,6 +23,7 @@ struct link_event {
         interrupted,
         another_cluster,
         removed,
+        succeeded,
         problem,
         unknown_peer,
     };
@@ -43,6 +44,7 @@ struct link_event {
             case kind::interrupted: return call(c.interrupted, peer.node);
             case kind::another_cluster: return call(c.another_cluster, peer.node);
             case kind::removed: return call(c.removed, peer.node);
+            case kind::succeeded: return call(c.succeeded, peer.node);
             case kind::problem: return call(c.problem, text);
             case kind::unknown_peer: return call(c.unknown_peer ? c.unknown_peer : c.problem, text);
         }

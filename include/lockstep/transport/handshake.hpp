@@ -46,6 +46,7 @@ enum class refusal_reason : std::uint8_t {
     certificate_required = 12,  ///< the dialler has shown no certificate
     wrong_host = 13,            ///< the dialler's certificate does not name the host of the node that it claims to be
     unknown_address = 14,       ///< the acceptor knows no address of the dialler, and so cannot check its certificate
+    succeeded = 15,             ///< the acceptor's cluster was founded anew from the dialler's, which `from` repeats
 };
 
 /// Sent by the accepting node if it refuses the connection, which it then closes.

@@ -120,6 +120,7 @@ public:
             last_failure_ = "it says that this node was removed";
             return state_.note(link_event::kind::removed, peer_);
         }
+        if (framing::proves_succession(why, state_.self)) state_.note(link_event::kind::succeeded, peer_);
         if (why.reason == wrong_host_reason)
             return reject(name() + " expects this node on another host: check the addresses of the members");
         reject(framing::describe(why, state_.self, {peer_, on_host(host)}), why.reason);

@@ -161,6 +161,8 @@ LOCKSTEP_DECL bool sim_transport::is_welcome(node_id to, sim_transport& other) {
     }
     if (callbacks_->removed && framing::proves_removal(rejected->answer, self_, list_.keyed))
         call([callbacks = callbacks_, to] { callbacks->removed(to); });
+    else if (callbacks_->succeeded && framing::proves_succession(rejected->answer, self_))
+        call([callbacks = callbacks_, to] { callbacks->succeeded(to); });
     else tell_problem(framing::describe(rejected->answer, self_, listed));
     if (!rejected->problem.empty()) other.tell_problem(rejected->problem);
     if (rejected->answer.reason == framing::refusal_reason::wrong_cluster && callbacks_->another_cluster)

@@ -1,5 +1,6 @@
 // The last phase of a run that rewinds. It takes a copy of each node's directory. One copy is rewound to a drawn index,
-// with crashes and failing calls on the way, and gets a new member. The other copies go on as the former cluster.
+// with crashes and failing calls on the way, and gets a new member. The other copies go on as the former cluster
+// for a while before that, and return afterwards.
 #pragma once
 
 #include <sim/members/census.hpp>
@@ -40,7 +41,6 @@ public:
         }
         self_ = chosen.options.id;
         applied_ = chosen.applied;
-        for (const node_id id : former_) site_.at(id).start();
         if (choose_index()) rewind(requests, unused);
         if (const auto& failed = site_.w.failed()) check_.succeeds(false, failed->text);
         outer_.trace(trace_kind::world, self_, site_.w.trace_hash());
@@ -82,6 +82,7 @@ private:
     }
 
     void rewind(const std::vector<request_id>& requests, node_id unused) {
+        let_former_members_work();
         site_.options(self_).found_anew = "rewound";
         if (random_.one_in(4)) try_wrong_index();
         site_.options(self_).found_anew_at = kept_;
@@ -92,9 +93,9 @@ private:
         if (has_failed() || !starts(self_)) return;
         check_state(self_);
         try_old_sessions(requests);
-        let_former_members_work();
         open_session();
         write(self_);
+        let_former_members_return();
         if (!has_failed()) add_member(unused);
     }
 
@@ -148,7 +149,9 @@ private:
         const auto log = read_log();
         site_.options(self_).found_anew.clear();
         site_.options(self_).found_anew_at = {};
-        if (has_failed() || !starts(self_)) return;
+        if (has_failed()) return;
+        start_former_members();
+        if (!starts(self_)) return;
         site_.w.run_until(site_.w.now() + 4 * site_.options(self_).raft.election_timeout_max);
         if (log.first == first_) return;
         for (const node_id id : former_) check_.stays_behind(log.first, reach_of(id).index);
@@ -180,13 +183,37 @@ private:
         }
     }
 
-    /// If they are a majority, they get beyond the end of the log that was rewound.
+    void start_former_members() {
+        for (const node_id id : former_) site_.start(id);
+    }
+
+    /// If they are a majority, they get beyond the end of the log that will be rewound. Then they stop, since a living
+    /// cluster is not founded anew.
     void let_former_members_work() {
         const duration election = 2 * site_.options(self_).raft.election_timeout_max;
+        start_former_members();
+        site_.w.run_until(site_.w.now() + election);
         for (const node_id id : former_)
             for (std::uint64_t i = 0; i < former_sessions; ++i)
                 site_.node(id).apply({.kind = what::open_session}, election, [](error_code, const machine_answer&) {});
         site_.w.run_until(site_.w.now() + election);
+        for (const node_id id : former_) reached_.push_back(reach_of(id));
+        for (const node_id id : former_) site_.stop(id, crash_kind::process);
+    }
+
+    void let_former_members_return() {
+        start_former_members();
+        const auto is_rewound = [this](const auto& m) {
+            return m.id == self_ && m.address == site_.options(self_).listen;
+        };
+        for (const node_id id : former_) {
+            const auto is_harmless = [&] {
+                const auto& node = site_.node(id);
+                return node.failure().failed() || std::ranges::none_of(node.status().members, is_rewound);
+            };
+            site_.await(is_harmless);
+            check_.succeeds(is_harmless(), "a former member reaches the new cluster, and goes on");
+        }
     }
 
     void open_session() {
@@ -194,7 +221,7 @@ private:
         if (!check_.succeeds(!error, "no session can be opened: " + error.message())) return;
         const log_position opened{client, reach_of(self_).term};
         check_.is_apart(opened, {last_, term{}});
-        for (const node_id id : former_) check_.is_apart(opened, reach_of(id));
+        for (const log_position former : reached_) check_.is_apart(opened, former);
     }
 
     void write(node_id id) {
@@ -229,8 +256,9 @@ private:
     rewind_site site_;
     node_id self_;  ///< the node that is rewound
     std::vector<node_id> former_;
-    log_index first_, last_;  ///< of its log before the rewind
-    log_index applied_;       ///< the history is known up to here
+    std::vector<log_position> reached_;  ///< by the former members
+    log_index first_, last_;             ///< of its log before the rewind
+    log_index applied_;                  ///< the history is known up to here
     log_index kept_;
     std::vector<std::uint64_t> commands_;  ///< of the new cluster
 };

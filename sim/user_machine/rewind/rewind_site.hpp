@@ -118,6 +118,11 @@ public:
         return found;
     }
 
+    template <class Predicate>
+    void await(Predicate is_over) {
+        w.run_until(is_over, w.now() + patience);
+    }
+
     world w;
 
 private:
@@ -130,11 +135,6 @@ private:
         std::optional<start_result> started;
         std::unique_ptr<machine> box;
     };
-
-    template <class Predicate>
-    void await(Predicate is_over) {
-        w.run_until(is_over, w.now() + patience);
-    }
 
     std::shared_ptr<machine_program> make_program(computer& c, node_system& s) {
         const auto tell = [this, who = s.who](const report& r) {

@@ -4,7 +4,7 @@
 // - whenever a start ends, all entries are still in the log, or in the file of the dropped log;
 // - the new cluster has the state at the chosen index, and after that only its own commands;
 // - old sessions have expired, and no client id or term is used again;
-// - the former members get nothing from the new cluster.
+// - the former members get nothing from the new cluster, and stop when they reach it.
 #pragma once
 
 #include <sim/core/world.hpp>

@@ -7,6 +7,7 @@
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/content/plain_files.hpp>
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -16,11 +17,23 @@
 
 namespace lockstep {
 
+/// A cluster from whose state `found_anew` has made another one.
+struct predecessor {
+    cluster_id cluster;
+    log_index rewound_to{};  ///< `found_anew_at`, as it was then
+    friend bool operator==(const predecessor&, const predecessor&) = default;
+};
+inline constexpr std::size_t predecessors_max = 4096;
+
 /// Defines a cluster: its id and the disk of each founding member. It never changes.
 struct founding_record {
     cluster_id cluster;
     std::vector<std::pair<node_id, disk_id>> members;
+    std::vector<predecessor> predecessors{};  ///< oldest first
     friend bool operator==(const founding_record&, const founding_record&) = default;
+
+    /// Whether `found_anew` has left the former cluster, and not founded the new one yet. `cluster` is then temporary.
+    bool is_unfinished() const { return !predecessors.empty() && predecessors.back().cluster == cluster; }
 
     std::set<node_id> ids() const {
         std::set<node_id> nodes;

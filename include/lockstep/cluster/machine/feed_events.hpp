@@ -27,7 +27,8 @@ struct feed_page {
 
     std::vector<Event> events{};  ///< oldest first
     std::uint64_t cursor = 0;     ///< pass it to the next call
-    bool missed = false;          ///< the feed has dropped the next event, so `events` is empty. Read the state again
+    /// The feed has dropped the next event, or the cluster was founded anew. `events` is empty. Read the state again.
+    bool missed = false;
 };
 
 /// A field of a state machine, which its serialize() must name. So all nodes have the same events under the same
@@ -42,6 +43,12 @@ public:
     /// Like keep(count). A snapshot overrides this number, so only keep() in a command changes it in a running cluster.
     /// A node warns when it loads a snapshot that was made with another number here.
     explicit feed(std::uint64_t count) : events_max_(count) {}
+    /// A copy may leave the node's thread, where nothing tells it of a jump of the cursor.
+    feed(const feed& other) : events_max_(other.events_max_), cursor_(other.cursor_), events_(other.events_) { jump(); }
+    feed(feed&&) = default;
+    feed& operator=(const feed&) = default;
+    feed& operator=(feed&&) = default;
+    ~feed() = default;
 
     /// Turns the feed on, and keeps the last `count` events from now on. A snapshot stores that number. With 0, events
     /// are still counted, and followers miss them.
@@ -53,6 +60,7 @@ public:
     /// Appends an event, if the feed is on.
     void push(Event event) {
         if (!is_on()) return;
+        jump();
         events_.push_back(std::move(event));
         ++cursor_;
         drop_oldest();
@@ -60,12 +68,18 @@ public:
     }
 
     bool is_on() const noexcept { return events_max_.has_value(); }
-    /// The number of events that were pushed since the feed is on.
-    std::uint64_t cursor() const noexcept { return cursor_; }
+    /// The number of events that were pushed since the feed is on. `found_anew` makes it jump beyond 10^12.
+    std::uint64_t cursor() const noexcept {
+        return is_on() ? std::max(cursor_, detail::cursor_floor::value()) : cursor_;
+    }
     /// The next events of a follower at the cursor `seen`. There are none if another node has taken it further.
     feed_page<Event> after(std::uint64_t seen) const {
-        if (seen >= cursor_) return {.cursor = seen};
-        if (cursor_ - seen > events_.size()) return {.cursor = cursor_, .missed = true};
+        const std::uint64_t newest = cursor();
+        // Of two clusters that were founded from one backup, the later one may have the lower cursors.
+        const bool is_foreign = detail::cursor_floor::value() != 0 && seen > newest && seen - newest > lag_max;
+        if (seen >= newest && !is_foreign) return {.cursor = seen};
+        if (is_foreign || newest != cursor_ || newest - seen > events_.size())
+            return {.cursor = newest, .missed = true};
         const auto unseen = static_cast<std::ptrdiff_t>(cursor_ - seen);
         const auto count = std::min(unseen, feed_page<Event>::events_max);
         const auto first = events_.end() - unseen;
@@ -87,6 +101,15 @@ public:
 private:
     friend detail::feed_wait;
 
+    /// No node is so many events behind another.
+    static constexpr std::uint64_t lag_max = 500'000'000;
+
+    /// The node cannot find the feeds in a state machine, so each one stores the jump only when it is used.
+    void jump() {
+        if (cursor() == cursor_) return;
+        cursor_ = cursor();
+        events_.clear();
+    }
     void drop_oldest() {
         while (events_.size() > *events_max_) events_.pop_front();
     }

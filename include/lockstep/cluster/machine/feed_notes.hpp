@@ -30,6 +30,22 @@ private:
     std::uint64_t number_ = next_.fetch_add(1, std::memory_order_relaxed);
 };
 
+/// A cluster that is founded anew may lack events that followers have seen, so its cursors begin far above those of the
+/// former cluster. While this object exists, the feeds that this thread uses have at least the cursor `first`.
+class cursor_floor {
+public:
+    explicit cursor_floor(std::uint64_t first) noexcept : outer_(std::exchange(value_, first)) {}
+    cursor_floor(const cursor_floor&) = delete;
+    cursor_floor& operator=(const cursor_floor&) = delete;
+    ~cursor_floor() { value_ = outer_; }
+
+    static std::uint64_t value() noexcept { return value_; }
+
+private:
+    static inline thread_local std::uint64_t value_ = 0;
+    std::uint64_t outer_;
+};
+
 class feed_notes {
 public:
     static constexpr std::size_t replaced_counts_max = 64;

@@ -9,6 +9,7 @@
 #include <lockstep/cluster/machine/machine_state.hpp>
 #include <lockstep/cluster/machine/sleeping_followers.hpp>
 #include <lockstep/cluster/member/member_concepts.hpp>
+#include <lockstep/cluster/member/start/new_cluster.hpp>
 #include <lockstep/concepts/runtime.hpp>
 
 #include <algorithm>
@@ -71,6 +72,8 @@ public:
     std::size_t waits() const noexcept { return waits_; }
     /// `pushed_feeds` have new events.
     void state_changed(const std::vector<std::uint64_t>& pushed_feeds) {
+        const std::uint64_t first_cursor = first_cursor_in(machine_.applied().term);
+        if (std::exchange(first_cursor_, first_cursor) != first_cursor) return state_replaced();
         ready_.merge(asleep_);
         for (const std::uint64_t feed : pushed_feeds) followers_.wake(feed, ready_);
         followers_.state_changed();
@@ -109,6 +112,7 @@ public:
             batch.push_back({ticket, c.kind, std::move(c.reader)});
         }
         auto job = [readings = std::move(batch), note = note_shown_](const machine_state& state) mutable {
+            const detail::cursor_floor cursors(first_cursor_in(state.position().term));
             for (reading& r : readings) r.error = run_guarded([&] { r.holds = r.reader(state.machine()); }).code;
             if (note && std::ranges::any_of(readings, &reading::shows_local_state)) note(state.position());
             return std::move(readings);
@@ -183,6 +187,7 @@ private:
     std::set<std::uint64_t> ready_;
     std::set<std::uint64_t> asleep_;  ///< waits for any change of the state
     detail::sleeping_followers followers_;
+    std::uint64_t first_cursor_ = 0;  ///< a change makes the cursors of all feeds jump
     std::set<std::uint64_t> needing_leader_;
     std::function<void(log_position)> note_shown_;
     bool was_confirmed_ = false;

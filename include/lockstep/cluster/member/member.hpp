@@ -346,6 +346,7 @@ private:
         callbacks.fail = [this](std::string why) { life_.fail(std::move(why), errc::wrong_cluster); };
         callbacks.warn = [this](std::string text) { observe(report::level::warning, std::move(text)); };
         callbacks.changed = [this](bool committed) { roster_changed(committed); };
+        callbacks.waits_for_members = [this] { return links_.is_early(); };
         callbacks.fresh_cluster = [this] { return recovery_.template random_id<cluster_id>(); };
         return callbacks;
     }
@@ -384,6 +385,7 @@ private:
         callbacks.unknown_peer = alive_.guard(
             [this](std::string text) { observe(report::level::warning, std::move(text), report_kind::unknown_peer); });
         callbacks.another_cluster = alive_.guard([this](node_id peer) { membership_.met_another_cluster(peer); });
+        callbacks.succeeded = alive_.guard([this](node_id by) { life_.fail_with(succeeded_failure(id(), by)); });
         callbacks.removed = alive_.guard([this](node_id) { leave(); });
         callbacks.already_running = alive_.guard([this](node_id by) {
             if (!membership_.has_worked_with_peers()) life_.fail_with(already_running_failure(options_.id, by));

@@ -83,10 +83,14 @@ public:
             else return {errc::unsupported, "upload_limit: the transport has no limit_upload()"};
         }
         stir();
+        linked_since_ = rt_.now();
         const result<> up =
             transport_.start(self, listens() ? options_.listen : std::string(), known.peers(), std::move(callbacks));
         return up ? start_result{} : cannot_listen(up.error());
     }
+
+    /// Whether the members of an earlier cluster may not have had the time to dial this node since start().
+    bool is_early() const { return rt_.now() - linked_since_ < options_.founding_wait; }
 
     /// Links the members of the roster, and no others. Returns the peers that were linked and are no more.
     std::set<node_id> follow(const roster& known) {
@@ -314,6 +318,7 @@ private:
     std::map<node_id, time_point> unconnected_since_;
     std::map<node_id, hello> guests_;
     time_point started_at_{};
+    time_point linked_since_{};
     time_point reported_at_{};
     duration reported_round_trip_{};
     std::uint64_t malformed_frames_ = 0;

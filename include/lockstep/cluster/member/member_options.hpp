@@ -30,6 +30,7 @@ struct former_cluster {
     hello self;
     log_position log_end;
     roster known;
+    bool is_copy = false;  ///< its state directory is one, such as a restored backup
 };
 
 inline constexpr std::string_view verdict_file_name = "diverged";
@@ -98,8 +99,11 @@ struct member_options {
     /// node that it omits waits to be added.
     std::vector<peer_address> founders{};
     /// A name for a new cluster, which this node founds alone from its stored state. It does nothing in the
-    /// cluster that was founded under this name.
+    /// cluster that was founded under this name, nor in its successors.
     std::string found_anew{};
+    log_index found_anew_at{};  ///< only recorded and compared. The rewind is the node's job
+    /// How long a node listens before it founds a cluster with its peers. Members of a lost one may still dial it.
+    duration founding_wait{};
     /// The node's disk counts as hanging if a job of these lanes does. The other lanes may run a user's code.
     std::vector<lane> disk_lanes{lane::log, lane::files, lane::reads, lane::chunks};
     std::vector<peer_address> addresses{};  ///< dialled besides the stored addresses, as those in `founders` are

@@ -98,6 +98,8 @@ public:
         if (!has_changed()) committed_.value.members[own_.node].address = address;
     }
     void found(const founding_record& record) {
+        if (!record.is_unfinished())
+            for (const predecessor& p : record.predecessors) predecessors_.insert(p.cluster);
         if (has_changed()) return;
         const raft::configuration founding = founding_configuration(record);
         committed_.value.voters = founding.voters;
@@ -227,6 +229,7 @@ public:
             if (!only_raises_format(committed_.value)) list.highest = committed_.value.highest;
             list.log_format_min = std::max(list.log_format_min, committed_.value.log_format);
         }
+        list.predecessors = predecessors_;
         list.readers = peers_of(member_kind::reader);
         list.is_dialled = own_kind_ != member_kind::reader;
         for (const peer_address& peer : list.peers)
@@ -288,6 +291,7 @@ private:
     std::vector<raft::configuration_at> later_;
     std::map<node_id, std::string> told_;
     std::map<node_id, std::string> given_;
+    std::set<cluster_id> predecessors_;
     member_kind own_kind_ = member_kind::data;
     std::array<std::set<node_id>, 3> by_kind_;
 };

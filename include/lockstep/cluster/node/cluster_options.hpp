@@ -39,7 +39,8 @@ struct cluster_options {
     bool state_moved = false;
     raft::options raft{};
     /// Makes this node the only member of a new cluster, with all that `directory` holds. The value is any name. Each
-    /// name acts once, so the option may stay set.
+    /// name acts once, so the option may stay set. The start is refused if a majority of the former members answers,
+    /// or if another one founds anew too. Former members that reach the new cluster stop.
     std::string found_anew{};
 
     // For a cluster with keys, which needs tls_policies.
@@ -51,7 +52,7 @@ struct cluster_options {
     std::vector<peer_address> addresses{};
     /// With false, a founder refuses to start with an empty directory. Set it false once the cluster exists.
     bool may_found = true;
-    /// A node that would found a cluster alone first listens for this long. The start fails if a member dials it.
+    /// A node first listens for this long before it founds a cluster, and founds none if a member dials it.
     duration founding_wait = std::chrono::seconds(3);
     /// How long async_stop() waits for the answers to commands that have left the node. It waits only while a leader or
     /// a majority is in reach. Unanswered commands end with errc::outcome_unknown.

@@ -392,9 +392,10 @@ private:
 
     void replay(const member_start& with) {
         const log_index last_kept = rewind_.is_due() ? options_.found_anew_at : member_.log().last_index();
-        replay_.begin(with, outcomes_.files(), last_kept, [this](const member_start& ready) {
+        replay_.begin(with, outcomes_.files(), last_kept, [this](member_start ready) {
             can_read_ = !rewind_.is_due();
-            member_.start(ready);
+            start_.ask_before_leaving(ready, inquiry::brief);
+            member_.start(std::move(ready));
         });
     }
 

@@ -47,6 +47,11 @@ LOCKSTEP_DECL bool was_removed(const hello& peer, const hello& self, const peer_
 
 LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const public_key& key, const hello& self,
                                                    const peer_list& list) {
+    // The answer only repeats what the dialler has said, so strangers learn nothing from it.
+    if (is_of_predecessor(m.from, list))
+        return rejection{{protocol_version, refusal_reason::succeeded, {m.expected, {}, m.from.cluster}},
+                         "refused a member of the former cluster, from which this one was founded anew. That node "
+                         "can only return as a new member"};
     const bool listed = is_listed(list, m.from.node, key);
     if (list.keyed && !listed) return detail::reject_stranger(m.from, key, self, list);
 

@@ -130,6 +130,7 @@ LOCKSTEP_DECL std::string describe(const refusal_message& m, const hello& self, 
         case refusal_reason::wrong_host: return who + " refuses this node's certificate, which does not name its host";
         case refusal_reason::unknown_address:
             return who + " has not heard of " + me + " yet. If it knows no running member, add one to its `addresses`";
+        case refusal_reason::succeeded: return who + " belongs to a cluster that was founded anew";
         case refusal_reason::removed:
             if (m.from.node != no_node && m.from.node != peer.node) break;
             return who + " says that " + me + " was removed from the cluster";

@@ -112,6 +112,7 @@ inline std::uint8_t version_of(const member_message& m) {
 
 /// Returns the lowest format version that can represent the message. Receivers reject the message in any other version.
 inline std::uint8_t version_of(const envelope_body& body) {
+    if (const auto* state = std::get_if<founding_state>(&body)) return has_predecessors(state->record) ? 6 : 1;
     if (const auto* digest = std::get_if<machine_digest>(&body)) return digest->state ? 6 : 5;
     if (std::holds_alternative<holdings_query>(body) || std::holds_alternative<holdings_answer>(body)) return 5;
     if (const auto* change = std::get_if<member_message>(&body)) return version_of(*change);

@@ -22,7 +22,25 @@ inline void load(codec::input_archive& ar, founding_record& r) {
     for (auto& [node, disk] : r.members) ar(node, disk);
 }
 
+template <class Archive>
+void serialize(Archive& ar, predecessor& p) {
+    ar(p.cluster, p.rewound_to);
+}
+
 namespace codec {
+inline bool has_predecessors(const std::optional<founding_record>& r) noexcept { return r && !r->predecessors.empty(); }
+
+/// The last field of an identity or a founding state of version 6. Without predecessors, they keep an older version.
+struct predecessors_field {
+    std::optional<founding_record>& of;
+};
+inline void save(output_archive& ar, const predecessors_field& p) {
+    if (p.of && !p.of->predecessors.empty()) ar(sequence_field<predecessor>{p.of->predecessors, predecessors_max, 24});
+}
+inline void load(input_archive& ar, predecessors_field& p) {
+    if (p.of) ar(sequence_field<predecessor>{p.of->predecessors, predecessors_max, 24});
+}
+
 struct record_field {
     std::optional<founding_record>& value;
 };
@@ -47,6 +65,9 @@ void serialize(Archive&, founding_query&) {}
 template <class Archive>
 void serialize(Archive& ar, founding_state& s) {
     ar(s.empty, codec::record_field{s.record});
+    if constexpr (Archive::is_loading::value)
+        if (ar.version() < 6) return;
+    ar(codec::predecessors_field{s.record});
 }
 template <class Archive>
 void serialize(Archive& ar, synced_query& q) {

@@ -9,11 +9,12 @@
 namespace lockstep {
 
 namespace codec {
-inline constexpr std::uint8_t identity_version = 5;
+inline constexpr std::uint8_t identity_version = 6;
 inline constexpr std::uint8_t snapshot_record_version = 2;
 inline constexpr std::uint8_t members_version = 1;
 
 /// Each version appends fields to the one before. Version 4 adds none, and means `configured`. 5 means `has_budget`.
+/// From version 6 on, both are stored.
 struct versioned_identity {
     node_identity value;
     std::uint8_t version = 0;
@@ -25,6 +26,7 @@ void serialize(Archive& ar, versioned_identity& stored) {
     if (stored.version >= 2) ar(i.written_to.inode, i.written_to.birth_ns, i.copied_from, i.unmatched);
     if (stored.version >= 3) ar(i.written_to.subvolume);
     if (stored.version >= 5) ar(i.configured);
+    if (stored.version >= 6) ar(i.has_budget, predecessors_field{i.founding});
 }
 
 inline bool is_located(const node_identity& i) noexcept {
@@ -32,6 +34,7 @@ inline bool is_located(const node_identity& i) noexcept {
 }
 /// The lowest version that can express the identity.
 inline std::uint8_t version_of(const node_identity& i) noexcept {
+    if (has_predecessors(i.founding)) return 6;
     if (i.has_budget) return 5;
     if (i.configured) return 4;
     if (i.written_to.subvolume != 0) return 3;
@@ -63,7 +66,7 @@ LOCKSTEP_DECL result<node_identity> decode_identity(const shared_bytes& bytes) {
     codec::versioned_identity decoded{{}, version};
     if (const error_code error = codec::decode_into(decoded, bytes, codec::identity_version)) return error;
     if (version == 4) decoded.value.configured = true;
-    decoded.value.has_budget = version == 5;
+    if (version == 5) decoded.value.has_budget = true;
     // Only one encoding is valid.
     if (codec::version_of(decoded.value) != version) return make_error_code(errc::corrupt);
     return std::move(decoded.value);

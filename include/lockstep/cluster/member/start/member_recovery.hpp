@@ -199,7 +199,7 @@ private:
                 {errc::address_invalid, bad_address_text(options_.id), start_option::listen});
         records_.configure();
         const peer_address self{options_.id, address, is_keyed ? key_ : public_key{}};
-        write_cluster(random_id<cluster_id>(),
+        write_cluster(unfinished_record(record(), random_id<cluster_id>(), options_.found_anew_at),
                       [this, sole = sole_configuration(self, identity().disk, former)] { has_left(sole); });
     }
 
@@ -220,10 +220,13 @@ private:
             if (*c) known.learn(**c);
         known.set_logged(logged_);
         known.found(record());
+        known.give_addresses(options_.founders);
+        known.give_addresses(options_.addresses);
         log_position end = with_.snapshot;
         if (continues_from(recovered_, end) && !recovered_.runs.empty())
             end = {recovered_.last_index, recovered_.runs.back().term};
-        return {{options_.id, identity().disk, record().cluster, newest_log_format}, end, std::move(known)};
+        const hello self{options_.id, identity().disk, record().cluster, newest_log_format};
+        return {self, end, std::move(known), !identity().copied_from.empty()};
     }
 
     std::map<log_index, raft::configuration> former_configurations() const {
@@ -260,7 +263,7 @@ private:
                 {error.code, "the Raft log cannot be written: " + storage_error_text(error)});
         with_.files.members = logged_.back();
         records_.write(logged_.back(), [this] {
-            write_cluster(named_cluster(record().cluster, options_.found_anew), [this] {
+            write_cluster(finished_record(record(), options_.found_anew), [this] {
                 member_.observe(report::level::warning, node_text(options_.id) + " has founded a new cluster from " +
                                                             options_.directory +
                                                             ", and is its only voter. The former members are refused");
@@ -275,10 +278,9 @@ private:
         return *founding;
     }
 
-    /// The founders stay in the record, because the old entries are applied under them.
-    void write_cluster(cluster_id cluster, unique_function<void()> done) {
+    void write_cluster(founding_record founding, unique_function<void()> done) {
         node_identity changed = identity();
-        changed.founding = founding_record{cluster, record().members};
+        changed.founding = std::move(founding);
         changed.copied_from = {};
         records_.write(std::move(changed), std::move(done));
     }

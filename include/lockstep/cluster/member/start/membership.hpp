@@ -49,6 +49,8 @@ struct membership_callbacks {
     unique_function<void(bool committed)> changed;
     /// A message for the operator.
     unique_function<void(std::string)> warn;
+    /// Whether it is too early to found a cluster. May be empty.
+    unique_function<bool()> waits_for_members;
 };
 
 class membership {
@@ -130,6 +132,7 @@ public:
         if (known_.waits_to_be_added())
             return "a member to add it, since the founders do not include " + node_text(self_);
         if (const std::string how = difference_of_lists(); !how.empty()) return "the lists of peers to agree: " + how;
+        if (!known_.has_changed() && opened().missing().empty()) return "the founding of the cluster";
         return "an answer from " + (known_.has_changed() ? nodes_text(peers()) : nodes_text(opened().missing()));
     }
 
@@ -227,6 +230,7 @@ public:
     }
     void forget(node_id peer) {
         disks_.erase(peer);
+        formats_.erase(peer);
         foreign_.erase(peer);
     }
     /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,
@@ -240,6 +244,7 @@ public:
         const auto before = disks_.find(peer.node);
         const bool another_disk = before != disks_.end() && before->second != peer.disk;
         disks_[peer.node] = peer.disk;
+        formats_[peer.node] = peer.log_format;
         foreign_.erase(peer.node);
         callbacks_.tell({peer.node, counts(peer.node), another_disk, peer.disk});
         notify(peer.node);
@@ -257,7 +262,7 @@ public:
     }
 
     void handle(node_id from, const founding_query&) {
-        const founding_state state = opened().answer();
+        const founding_state state = answer_for(from);
         if (state.record || known_.has_changed()) return callbacks_.send(from, state);
         const std::set<node_id> nodes = listed();
         callbacks_.send(from, member_message{founding_wish{state.empty, {nodes.begin(), nodes.end()}}});
@@ -299,6 +304,14 @@ private:
         return *formation_->record();
     }
 
+    /// A node of an older log format could not read the predecessors.
+    founding_state answer_for(node_id peer) const {
+        founding_state state = opened().answer();
+        if (state.record && formats_.contains(peer) && formats_.at(peer) < terms_log_format)
+            state.record->predecessors.clear();
+        return state;
+    }
+
     void hear(node_id from, const founding_state& said, std::set<node_id> their_list) {
         const auto disk = disks_.find(from);
         if (disk == disks_.end() || adopting_) return;
@@ -324,6 +337,7 @@ private:
 
     void found_if_possible() {
         if (adopting_ || known_.has_changed() || known_.waits_to_be_added()) return;
+        if (callbacks_.waits_for_members && callbacks_.waits_for_members()) return;
         if (auto record = opened().found(callbacks_.fresh_cluster())) adopt(std::move(*record));
     }
 
@@ -336,7 +350,7 @@ private:
             opened().adopt(record);
             known_.found(record);
             if (auto wrong = wrong_members(); !wrong.empty()) return callbacks_.fail(std::move(wrong));
-            for (const node_id peer : peers()) callbacks_.send(peer, opened().answer());
+            for (const node_id peer : peers()) callbacks_.send(peer, answer_for(peer));
             callbacks_.begin();
         });
     }
@@ -356,6 +370,7 @@ private:
     roster known_;
     std::optional<formation> formation_;  ///< set by open()
     std::map<node_id, disk_id> disks_;
+    std::map<node_id, std::uint8_t> formats_;
     std::set<node_id> foreign_;       ///< nodes that belong to another cluster
     bool has_logged_change_ = false;  ///< at the start
     bool adopting_ = false;

@@ -11,11 +11,14 @@
 #include <lockstep/raft/configuration.hpp>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace lockstep {
 
@@ -26,10 +29,39 @@ inline cluster_id named_cluster(cluster_id random, std::string_view name) {
     return cluster_id::from(half, checksum(as_bytes(name), half));
 }
 
+inline bool has_name(cluster_id cluster, std::string_view name) { return cluster == named_cluster(cluster, name); }
+
 /// Whether a start with this value of the option `found_anew` leaves the stored cluster.
 inline bool founds_anew(const node_identity& stored, std::string_view name) {
-    if (name.empty() || !stored.founding) return false;
-    return stored.founding->cluster != named_cluster(stored.founding->cluster, name);
+    if (name.empty() || !stored.founding || has_name(stored.founding->cluster, name)) return false;
+    const auto is_named = [name](const predecessor& p) { return has_name(p.cluster, name); };
+    return std::ranges::none_of(stored.founding->predecessors, is_named);
+}
+
+/// The value of `found_anew_at` with which this name has acted. Empty if the record does not tell.
+inline std::optional<log_index> index_used_with(const founding_record& record, std::string_view name) {
+    const std::vector<predecessor>& all = record.predecessors;
+    for (std::size_t i = 0; i < all.size(); ++i)
+        if (has_name(i + 1 < all.size() ? all[i + 1].cluster : record.cluster, name)) return all[i].rewound_to;
+    return std::nullopt;
+}
+
+/// The record of a node that has left its cluster, and has the id `temporary` until finished_record(). The founders
+/// stay, because the old entries are applied under them.
+inline founding_record unfinished_record(founding_record record, cluster_id temporary, log_index rewound_to) {
+    std::vector<predecessor>& all = record.predecessors;
+    if (record.is_unfinished()) all.back().cluster = temporary;
+    else all.insert(all.end(), {{record.cluster}, {temporary}});
+    if (all.size() >= 2) all[all.size() - 2].rewound_to = rewound_to;
+    if (all.size() > predecessors_max) all.erase(all.begin(), all.end() - predecessors_max);
+    record.cluster = temporary;
+    return record;
+}
+/// Precondition: record.is_unfinished().
+inline founding_record finished_record(founding_record record, std::string_view name) {
+    record.predecessors.pop_back();
+    record.cluster = named_cluster(record.cluster, name);
+    return record;
 }
 
 /// A cluster that is founded anew begins at a multiple of this term. No cluster has so many elections.
@@ -37,16 +69,22 @@ inline constexpr std::uint64_t terms_per_era = 1'000'000'000;
 
 inline term first_term_of_era(term any) noexcept { return any - any.value % terms_per_era; }
 
+inline constexpr std::uint64_t eras_skipped = 1000;
+
 /// The former cluster may have got further than its survivor knows, and users fence with its terms and indexes. So the
 /// new one skips more terms than a log has entries. A random share keeps two clusters from the same backup apart.
 inline term term_of_new_cluster(term former, std::uint64_t random) noexcept {
-    constexpr std::uint64_t eras_skipped = 1000;
     return first_term_of_era(former) + (eras_skipped + random % eras_skipped) * terms_per_era;
 }
 
 /// A number that rises with the log index, also across a founding anew, after which indexes may be used again.
 inline std::uint64_t fence_of(log_index index, term current) noexcept {
     return first_term_of_era(current).value + index.value;
+}
+
+/// The lowest cursor of a feed in this term. It is 0 until the cluster is founded anew, and then jumps as fences do.
+inline std::uint64_t first_cursor_in(term current) noexcept {
+    return current.value < eras_skipped * terms_per_era ? 0 : first_term_of_era(current).value;
 }
 
 /// The configuration in which `self` is the only member. `former` are the configurations that its state holds.

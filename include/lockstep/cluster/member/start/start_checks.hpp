@@ -5,12 +5,14 @@
 #include <lockstep/cluster/member/node_names.hpp>
 #include <lockstep/cluster/member/roster.hpp>
 #include <lockstep/cluster/member/start/membership.hpp>
+#include <lockstep/cluster/member/start/new_cluster.hpp>
 #include <lockstep/cluster/member/start/outdated_state.hpp>
 #include <lockstep/cluster/member/start_result.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/transport.hpp>
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -64,11 +66,24 @@ start_result check_new_state(const member_options& options) {
     return no_cluster_failure(options.directory);
 }
 
+/// A name acts once, so another index beside it would be ignored.
+inline start_result check_used_name(const member_options& options, const founding_record& record) {
+    if (options.found_anew_at == log_index{}) return {};
+    const std::optional<log_index> used = index_used_with(record, options.found_anew);
+    if (!used || *used == options.found_anew_at) return {};
+    const std::string value = std::to_string(used->value);
+    return {errc::invalid_argument,
+            "found_anew_at: the name in found_anew has already acted, with found_anew_at = " + value +
+                ". Set that value again to go on. Another rewind needs a new name, and for an index before the "
+                "node's snapshot, a backup or the directory of a former member"};
+}
+
 /// Why a node with these options cannot start with this identity. `listed` are the node and its configured peers.
 template <class Streams>
 start_result check_identity(const member_options& options, const std::set<node_id>& listed,
                             const node_identity& stored) {
     if (!stored.founding) return check_new_state<Streams>(options);
+    if (start_result why = check_used_name(options, *stored.founding); why.code) return why;
     if (stored.configured || !options.founders.empty() || !options.found_anew.empty()) return {};
     std::string wrong = wrong_members_text(listed, *stored.founding, options.directory);
     if (wrong.empty()) return {};
@@ -86,6 +101,13 @@ inline bool may_have_vote(const node_identity& identity) {
 inline start_result removed_failure(node_id self) {
     return needs_new_state(errc::removed,
                            node_text(self) + " was removed from the cluster: it stops, and keeps its files");
+}
+
+inline start_result succeeded_failure(node_id self, node_id told_by) {
+    return needs_new_state(errc::wrong_cluster, "this cluster has a successor, which was founded anew from its state "
+                                                "and answers at the address of " +
+                                                    node_text(told_by) + ". So " + node_text(self) +
+                                                    " stops, and keeps its files");
 }
 
 inline start_result rolled_back_failure(const member_options& options, node_id witness) {

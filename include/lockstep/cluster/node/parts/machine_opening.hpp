@@ -231,7 +231,12 @@ private:
         const log_index end = std::max({member_.log().last_index(), snapshot_.at.index, stored_.at.index});
         if (!is_half_restored()) report_loss(end);
         node_identity& self = with_.identity;
-        if (!self.founding) self.founding = founding_record{cluster_id{self.disk.bytes}, {{self.node, self.disk}}};
+        if (!self.founding) {
+            self.founding = founding_record{cluster_id{self.disk.bytes}, {{self.node, self.disk}}};
+            // A predecessor with this name would keep the name from acting.
+            if (const cluster_id origin = stored_.origin.cluster; !origin.empty() && !has_name(origin, found_anew()))
+                self.founding->predecessors = {{origin}};
+        }
         stored_.at = {end + 1, std::max(snapshot_.at.term, stored_.at.term)};
         auto move_bookmark = [at = stored_.at, founders = origin_of(*self.founding).founders](machine_state& state) {
             state.skip_to(at);

@@ -56,6 +56,8 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     m.addresses = o.addresses;
     m.certificates = o.certificates;
     m.found_anew = o.found_anew;
+    m.found_anew_at = o.found_anew_at;
+    if (o.founders.size() > 1) m.founding_wait = o.founding_wait;  // a lone founder waits in its founding_guard
     m.group = machine_group;
     m.peer_log_format_min = oldest_log_format;
     m.raft = o.raft;

@@ -69,8 +69,11 @@ public:
     void prepare(member_start& with, const snapshot_record& stored, snapshot_record_writer write) {
         if (kept_ == log_index{} || !with.identity.founding) return;
         if (!founds_anew(with.identity, member_.options().found_anew)) {
-            // A rewind leaves a snapshot beyond its index. Without one, the name was used for something else.
-            if (kept_ >= stored.at.index) member_.observe(report::level::warning, used_name_text(kept_));
+            // check_used_name() has compared the index if the record has it. Otherwise only the snapshot can tell,
+            // since a rewind leaves one beyond its index.
+            const bool is_compared = !with.identity.founding->predecessors.empty();
+            if (!is_compared && kept_ >= stored.at.index)
+                member_.observe(report::level::warning, used_name_text(kept_));
             return;
         }
         is_due_ = true;

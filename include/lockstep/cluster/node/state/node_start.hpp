@@ -1,11 +1,13 @@
 // The first steps of every kind of node: it enrols if it has no id, and then opens its state directory on a lane.
 #pragma once
 
+#include <lockstep/cluster/member/former_members.hpp>
 #include <lockstep/cluster/node/state/enrolment.hpp>
 #include <lockstep/cluster/node/state/identity_store.hpp>
 #include <lockstep/cluster/node/state/member_files.hpp>
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -17,10 +19,11 @@ template <member_policies P>
 class node_start {
 public:
     node_start(member<P>& part, typename P::runtime& rt, typename P::file_system& fs, typename P::byte_streams& streams)
-        : member_(part), rt_(rt), fs_(fs), enrolment_(part, rt, fs, streams) {}
+        : member_(part), rt_(rt), fs_(fs), streams_(streams), enrolment_(part, rt, fs, streams) {}
     void stop() {
         alive_.end();
         enrolment_.stop();
+        if (former_members_) former_members_->stop();
     }
 
     /// Calls `done` with a state_request once the member has its id. enrolment::begin() describes the arguments.
@@ -40,7 +43,25 @@ public:
         }));
     }
 
+    /// Lets `found_anew` ask the former members, before the step that `with.may_leave` already has.
+    void ask_before_leaving(member_start& with, inquiry kind) {
+        prepare_leaving_ = std::move(with.may_leave);
+        with.may_leave = [this, kind](const former_cluster& former, unique_function<void(start_result)> answer) {
+            may_leave_ = std::move(answer);
+            former_members_.emplace(member_.options(), former, kind, rt_, streams_)
+                .ask([this, former](start_result why) {
+                    if (why.code || !prepare_leaving_) end_asking(std::move(why));
+                    else prepare_leaving_(former, [this](start_result outcome) { end_asking(std::move(outcome)); });
+                });
+        };
+    }
+
 private:
+    void end_asking(start_result outcome) {
+        if (former_members_) former_members_->stop();
+        std::exchange(may_leave_, {})(std::move(outcome));
+    }
+
     /// Blocking.
     static bool was_learner(typename P::file_system& fs, const std::string& state, node_id self) {
         auto directory = fs.open_directory(state);
@@ -67,7 +88,11 @@ private:
     member<P>& member_;
     typename P::runtime& rt_;
     typename P::file_system& fs_;
+    typename P::byte_streams& streams_;
     enrolment<P> enrolment_;
+    std::optional<former_members<P>> former_members_;
+    decltype(member_start::may_leave) prepare_leaving_;
+    unique_function<void(start_result)> may_leave_;
     lifetime alive_;
 };
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/cluster/member/former_members.hpp>
 #include <lockstep/cluster/node/state/node_start.hpp>
 #include <lockstep/folder/node/parts/folder_rendezvous.hpp>
 #include <lockstep/folder/node/parts/joining_files.hpp>
@@ -27,7 +26,6 @@ public:
         rendezvous_.stop();
         first_steps_.stop();
         alive_.end();
-        former_members_.reset();
     }
 
     /// Begins the member's start, whose result goes to `started`. Calls `done` with a state_request once the member has
@@ -56,10 +54,7 @@ public:
         with.note.find_journal_end = [journal = opened.state->journal()] {
             return journal_end{journal->salt(), journal->durable_records()};
         };
-        if (!options_.found_anew_unasked)
-            with.may_leave = [this](former_cluster former, unique_function<void(start_result)> done) {
-                former_members_.emplace(member_.options(), std::move(former), rt_, streams_).ask(std::move(done));
-            };
+        if (!options_.found_anew_unasked) first_steps_.ask_before_leaving(with, inquiry::thorough);
         tree_.open(opened.snapshot, opened.writer(),
                    [this, with = std::move(with)]() mutable { recall_commits(std::move(with)); });
     }
@@ -93,7 +88,6 @@ private:
     const node_options& options_;
     node_start<P> first_steps_{member_, rt_, fs_, streams_};
     folder_rendezvous<P> rendezvous_{member_, rt_, fs_, streams_, options_};
-    std::optional<former_members<P>> former_members_;
     unique_function<void(member_start)> ready_;
     start_result unless_founder_;
     lifetime alive_;
