@@ -23,6 +23,7 @@ struct site {
         lockstep::cluster_options o{node_id(id), (files.path / std::to_string(id)).string(), addresses.at(id - 1)};
         for (std::uint64_t n = 1; n <= founders; ++n) o.founders.push_back({node_id(n), addresses.at(n - 1)});
         o.timeout = 60s;
+        if (founders > 1) o.founding_wait = {};
         return o;
     }
     template <class Machine = bank>

@@ -127,12 +127,18 @@ public:
     /// Whether this node has joined or founded a cluster. False before open().
     bool founded() const { return formation_ && formation_->record().has_value(); }
 
+    /// Whether all founders are new and agree, so that only `founding_wait` delays the cluster.
+    bool is_about_to_found() const {
+        if (!is_open() || founded() || known_.has_changed() || known_.waits_to_be_added()) return false;
+        return opened().missing().empty() && opened().other_lists().empty();
+    }
+
     // Requires is_open().
     std::string waiting_for() const {
         if (known_.waits_to_be_added())
             return "a member to add it, since the founders do not include " + node_text(self_);
         if (const std::string how = difference_of_lists(); !how.empty()) return "the lists of peers to agree: " + how;
-        if (!known_.has_changed() && opened().missing().empty()) return "the founding of the cluster";
+        if (is_about_to_found()) return "the founding of the cluster";
         return "an answer from " + (known_.has_changed() ? nodes_text(peers()) : nodes_text(opened().missing()));
     }
 

@@ -86,6 +86,7 @@ private:
     }
 
     void see_no_cluster(time_point now) {
+        if (member_.members().is_about_to_found()) return;
         warn("cluster", now,
              "this node cannot take part in a cluster yet: it waits for " + member_.condition().waiting_for(),
              "this node takes part in the cluster now");
