@@ -43,8 +43,11 @@ public:
     /// Like keep(count). A snapshot overrides this number, so only keep() in a command changes it in a running cluster.
     /// A node warns when it loads a snapshot that was made with another number here.
     explicit feed(std::uint64_t count) : events_max_(count) {}
-    /// A copy may leave the node's thread, where nothing tells it of a jump of the cursor.
-    feed(const feed& other) : events_max_(other.events_max_), cursor_(other.cursor_), events_(other.events_) { jump(); }
+    /// A reader's copy may leave the node's thread, where nothing tells it of a jump of the cursor. Other copies stay
+    /// exact, since a state that copies on write makes them on some nodes only.
+    feed(const feed& other) : events_max_(other.events_max_), cursor_(other.cursor_), events_(other.events_) {
+        if (detail::cursor_floor::is_of_reader()) jump();
+    }
     feed(feed&&) = default;
     feed& operator=(const feed&) = default;
     feed& operator=(feed&&) = default;

@@ -34,16 +34,25 @@ private:
 /// former cluster. While this object exists, the feeds that this thread uses have at least the cursor `first`.
 class cursor_floor {
 public:
-    explicit cursor_floor(std::uint64_t first) noexcept : outer_(std::exchange(value_, first)) {}
+    enum class use : std::uint8_t { applying, reading };
+
+    cursor_floor(std::uint64_t first, use purpose) noexcept
+        : outer_value_(std::exchange(value_, first)), outer_use_(std::exchange(use_, purpose)) {}
     cursor_floor(const cursor_floor&) = delete;
     cursor_floor& operator=(const cursor_floor&) = delete;
-    ~cursor_floor() { value_ = outer_; }
+    ~cursor_floor() {
+        value_ = outer_value_;
+        use_ = outer_use_;
+    }
 
     static std::uint64_t value() noexcept { return value_; }
+    static bool is_of_reader() noexcept { return use_ == use::reading; }
 
 private:
     static inline thread_local std::uint64_t value_ = 0;
-    std::uint64_t outer_;
+    static inline thread_local use use_ = use::applying;
+    std::uint64_t outer_value_;
+    use outer_use_;
 };
 
 class feed_notes {

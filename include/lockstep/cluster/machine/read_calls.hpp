@@ -112,7 +112,8 @@ public:
             batch.push_back({ticket, c.kind, std::move(c.reader)});
         }
         auto job = [readings = std::move(batch), note = note_shown_](const machine_state& state) mutable {
-            const detail::cursor_floor cursors(first_cursor_in(state.position().term));
+            const detail::cursor_floor cursors(first_cursor_in(state.position().term),
+                                               detail::cursor_floor::use::reading);
             for (reading& r : readings) r.error = run_guarded([&] { r.holds = r.reader(state.machine()); }).code;
             if (note && std::ranges::any_of(readings, &reading::shows_local_state)) note(state.position());
             return std::move(readings);

@@ -335,7 +335,7 @@ LOCKSTEP_DECL result<> machine_state::replay(const raft::entry& e) {
 /// Skipping a malformed command is safe, because every node skips it. Newer programs would apply one of a newer format.
 LOCKSTEP_DECL result<> machine_state::apply_entry(const raft::entry& e, node_id self, applied_batch& out) {
     LOCKSTEP_ASSERT(e.index == at_.index + 1);
-    const detail::cursor_floor cursors(first_cursor_in(e.term));
+    const detail::cursor_floor cursors(first_cursor_in(e.term), detail::cursor_floor::use::applying);
     outcome_ = entry_outcome::nothing;
     command_version_ = 0;
     if (e.kind == raft::entry_kind::configuration) LOCKSTEP_TRY(apply_configuration(e));
