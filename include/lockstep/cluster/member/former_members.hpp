@@ -1,5 +1,5 @@
-// Asks the members of a cluster whether it is alive or has a successor, before one of them founds a new cluster from its
-// state.
+// Asks the members of a cluster whether it is alive or has a successor, before one of them founds a new cluster from
+// its state.
 //
 // The question is a pre-vote. It changes nothing. A member refuses it if it hears a leader, or has a newer log. Two
 // nodes that ask at the same time get each other's question.
