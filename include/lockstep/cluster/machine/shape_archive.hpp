@@ -210,6 +210,7 @@ private:
                       })  // a valarray
             if (finds_layout_) return add_group<typename T::value_type>(list, "list");
         if constexpr (number<T>) add_number<T>();
+        else if constexpr (std::is_pointer_v<T>) layout_.add_unknown();  // `writer` has the compile error for it
         else if constexpr (container<T>) visit_items(value);
         else if constexpr (std::is_base_of_v<cereal::traits::detail::BaseCastBase, T>) visit(*value.base_ptr);
         else if constexpr (cereal::traits::is_output_serializable<T, shape_archive>::value) visit_fields(value);
