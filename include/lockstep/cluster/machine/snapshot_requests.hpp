@@ -164,7 +164,7 @@ private:
 
     std::string backup_advice() const {
         return std::string(". To go on from a backup of ") + (machine_.is_stored() ? "the machine" : "a directory") +
-               ", start one node with a new name in `found_anew`";
+               ", stop all nodes, and start one with a new name in `found_anew`";
     }
 
     Member& member_;
