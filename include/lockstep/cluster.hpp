@@ -104,7 +104,7 @@ public:
     }
 
     /// Like async_apply(), but may be repeated through any node. A repeated request gets the first answer. The further
-    /// errors are session_expired and stale_request.
+    /// errors are session_expired, stale_request, and invalid_argument for another command under the last number.
     template <class Token>
     auto async_apply_once(request_id request, const command& c, within time, Token&& token) {
         machine_command once = encode(c);
