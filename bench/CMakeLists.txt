@@ -17,6 +17,9 @@ add_library(bench_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standa
 target_compile_definitions(bench_standard_cluster INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_TLS_CLUSTER)
 target_link_libraries(bench_standard_cluster PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings)
 
+target_link_libraries(bench_state_hashing PRIVATE bench_standard_cluster)
+target_include_directories(bench_state_hashing PRIVATE ${PROJECT_SOURCE_DIR})
+
 # Measures latency with three node processes: build/<preset>/bench/replication_latency.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/replication_latency/*.cpp)
 add_executable(bench_replication_latency ${sources})
