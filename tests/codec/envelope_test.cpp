@@ -104,6 +104,8 @@ std::vector<golden> one_of_each() {
         {member_message{readiness_query{log_index(7), true, false}}, "10 03 0700000000000000 01 00 00", "04"},
         {member_message{join_answer{join_verdict::expired}}, "10 06 03 00000000", "04"},
         {machine_digest{log_index(4), 9, log_index(2)}, "11 0400000000000000 0900000000000000 0200000000000000", "05"},
+        {machine_digest{log_index(4), 9, log_index(2), state_hash{5, 7, 1}},
+         "11 0400000000000000 0900000000000000 0200000000000000 0500000000000000 0700000000000000 01000000", "06"},
         {holdings_query{3, true, {content_hash{}}},
          "12 0300000000000000 01 01000000 00000000000000000000000000000000 00000000000000000000000000000000", "05"},
         {holdings_answer{3, {}}, "13 0300000000000000 00000000", "05"},
