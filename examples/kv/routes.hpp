@@ -25,7 +25,7 @@ inline response reply(unsigned status, std::string body, std::uint64_t revision)
 inline response reply(const lockstep::error_code& error) {
     if (error == errc::outcome_unknown) return reply(504, error.message() + '\n');  // the only error that may write
     if (error == errc::session_expired) return reply(410, error.message() + '\n');
-    return reply(error == errc::stale_request ? 409 : 503, error.message() + '\n');
+    return reply(error == errc::stale_request || error == errc::invalid_argument ? 409 : 503, error.message() + '\n');
 }
 
 inline asio::awaitable<response> change(node_type& node, const request& r, store::command c) {

@@ -46,6 +46,7 @@ TEST_CASE("async_lead waits until the commands of earlier terms are applied") {
     n.start(1);
     n.write(1, "wait");
     n.destroy(1);
+    remove_outcomes(n.directory(1));
     apply_gate.close();
     auto leads = n.start(1).async_lead(use_future);
     get(n[1].async_wait_status([](const cluster_status& s) { return s.leader == s.id; }, use_future));

@@ -95,7 +95,7 @@ TEST_CASE("a log reader begins at the snapshot, with its sessions") {
     const client_id client = get(n[1].async_open_session(use_future));
     get(n[1].async_apply_once({client, 1}, large, use_future));
     const log_index saved = get(n[1].async_snapshot(use_future));
-    get(n[1].async_apply_once({client, 1}, "repeated", use_future));
+    get(n[1].async_apply_once({client, 1}, large, use_future));
     get(n[1].async_apply_once({client, 2}, "later", use_future));
     n.destroy(1);
 

@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <filesystem>
 #include <future>
 #include <map>
 #include <memory>
@@ -116,6 +117,12 @@ void leave_behind(cluster<Machine, Policies>& node, node_id absent) {
     const cluster_status after = get(node.async_status(use_future));
     CHECK(after.snapshot == saved);
     CHECK(after.log_base >= applied);
+}
+
+/// The next start then applies its log unchecked, and only after it has started.
+inline void remove_outcomes(const std::string& directory) {
+    for (const auto& file : std::filesystem::directory_iterator(directory))
+        if (file.path().filename().string().starts_with("outcomes-")) std::filesystem::remove(file);
 }
 
 /// A busy machine may cause an election at any time, so no test relies on a stable leader.

@@ -84,11 +84,6 @@ std::map<std::string, std::string> files_in(const std::string& directory) {
     return all;
 }
 
-void remove_outcomes(const std::string& directory) {
-    for (const auto& [path, bytes] : files_in(directory))
-        if (path.contains("/outcomes-")) std::filesystem::remove(path);
-}
-
 /// The directory of a lone node that has taken orders.
 struct shop {
     nodes n{1};
@@ -155,8 +150,7 @@ TEST_CASE("another type under the same version is refused, in the log and in a s
     using retyped_state = orders<100, 1, long, std::map<long, double>>;
     shop s;
     if (const auto node = s.open(); GENERATE(false, true)) get(node->async_snapshot(use_future));
-    CHECK_THAT((s.refusal<orders<100, 1, double>>()),
-               Contains("changed the command of version 1") && Contains("f64"));
+    CHECK_THAT((s.refusal<orders<100, 1, double>>()), Contains("changed the command of version 1") && Contains("f64"));
     CHECK_THAT(s.refusal<retyped_state>(), Contains("changed the state of version 1"));
     remove_outcomes(s.options.directory);
     const bool has_snapshot = std::filesystem::exists(s.options.directory + "/snapshot");

@@ -11,7 +11,7 @@ namespace {
 /// Cannot be copied. Its lines are immutable and shared, so a snapshot is cheap.
 struct shared_diary {
     using command = std::string;
-    using answer = bool;
+    using answer = std::uint64_t;
     struct view {
         std::shared_ptr<const std::vector<std::string>> lines;
         void save(auto& ar) const { ar(*lines); }
@@ -24,7 +24,7 @@ struct shared_diary {
         auto longer = *lines;
         longer.push_back(line);
         lines = std::make_shared<std::vector<std::string>>(std::move(longer));
-        return true;
+        return lines->size();
     }
     view snapshot() const { return {lines}; }
     void save(auto& ar) const { ar(*lines); }
@@ -127,7 +127,7 @@ TEST_CASE("a snapshot that does not fit the machine, or is damaged, fails the st
     n.destroy(1);
     const auto changed = n.make<changed_diary>(n.options(1));
     CHECK(error_of(changed->async_start(use_future)) == errc::machine_failed);
-    CHECK_THAT(changed->failure(), Catch::Matchers::EndsWith("serialize() reads more bytes than were written"));
+    CHECK_THAT(changed->failure(), Catch::Matchers::Contains("field 2 was absent, and is now u64"));
 
     for (const auto& file : std::filesystem::directory_iterator(n.directory(1) + "/chunks"))
         if (file.file_size() > 10'000) std::fstream(file.path(), std::ios::in | std::ios::out).seekp(5000) << "damage";

@@ -158,9 +158,11 @@ TEST_CASE("a node that restarts without a majority shows what it had applied, an
     for (const std::uint64_t id : {1U, 2U}) n.destroy(id);
     const bool is_damaged = GENERATE(false, true);
     if (is_damaged) std::ofstream(n.directory(1) + "/applied") << std::string(100, 'x');
+    const bool has_outcomes = GENERATE(false, true);
+    if (!has_outcomes) remove_outcomes(n.directory(1));
 
     const auto has_both = [](const diary<>& d) { return d.lines.size() == 2; };
-    CHECK(get(n.start(1).async_read_local(has_both, use_future)) == !is_damaged);
+    CHECK(get(n.start(1).async_read_local(has_both, use_future)) == (has_outcomes || !is_damaged));
     CHECK(!n.status(1).caught_up);
     n.start(2);
     get(n[1].async_wait_status([](const cluster_status& s) { return s.caught_up; }, use_future));

@@ -51,7 +51,7 @@ struct renamed_and_nested {
         int id = 0;
         void serialize(auto& ar) { ar(CEREAL_NVP(id)); }
     } left, right;
-    void serialize(auto& ar) { ar & left& right; }
+    void serialize(auto& ar) { ar & left & right; }
 };
 struct with_class_version {
     int number = 0;
