@@ -156,8 +156,10 @@ public:
     }
 
     /// Replaces the state with the newest snapshot. `done` gets nothing if the log has brought the state that far.
-    void install_newest(unique_function<void(const machine_snapshot&, std::optional<installed_state>)> done) {
-        while (!queued_.empty() && !is_lost_) flush();
+    /// The queued entries come first, and `after_batch()` returns the argument for each flush().
+    void install_newest(const auto& after_batch,
+                        unique_function<void(const machine_snapshot&, std::optional<installed_state>)> done) {
+        while (!queued_.empty() && !is_lost_) flush(after_batch());
         const machine_snapshot snapshot = this->newest_snapshot();
         auto job = [loaded = snapshot.loaded, origin = origin_, stop = stop_](machine_state& state) -> replacement {
             machine_state other = std::move(*loaded);  // a large machine takes long to destroy, so that happens here

@@ -479,7 +479,7 @@ private:
     bool needs_snapshot() const { return keeper_.is_catching_up() || machine_.is_lost(); }
 
     void install() {
-        machine_.install_newest([this](const machine_snapshot& snapshot, const std::optional<installed_state>& state) {
+        auto installed = [this](const machine_snapshot& snapshot, const std::optional<installed_state>& state) {
             if (!state) return keeper_.overtaken(snapshot.at);
             keeper_.installed(snapshot);
             if (on_installed) on_installed(snapshot.at);
@@ -487,7 +487,8 @@ private:
                 {report::level::info, "installed snapshot at index " + std::to_string(snapshot.at.index.value)});
             follow(*state);
             if (!commands_.installed(state->nodes)) superseded();
-        });
+        };
+        machine_.install_newest([this] { return outcomes_.after_batch(); }, std::move(installed));
     }
 
     void fail_snapshot_calls(error_code why) {
