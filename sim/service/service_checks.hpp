@@ -6,6 +6,7 @@
 #include <sim/service/process_loop.hpp>
 #include <sim/service/service_steps.hpp>
 #include <sim/service/service_subject.hpp>
+#include <sim/user_machine/relayed_machine.hpp>
 
 #include <lockstep/cluster/machine/machine_state.hpp>
 
@@ -148,28 +149,22 @@ private:
 };
 
 /// A node's copy of the user's machine, which shows the checks each of its steps.
-class checked_machine final : public any_machine {
+class checked_machine final : public relayed_machine {
 public:
     checked_machine(std::unique_ptr<any_machine> inner, service_checks& checks)
-        : inner_(std::move(inner)), checks_(checks) {}
+        : relayed_machine(std::move(inner)), checks_(checks) {}
 
     void apply(const apply_context& at, const shared_bytes& command, std::uint32_t version,
                byte_sink& answer) override {
         checks_.apply(at, command, version);
-        inner_->apply(at, command, version, answer);
+        relayed_machine::apply(at, command, version, answer);
     }
     void on_time(const apply_context& at) override {
         checks_.on_time(at);
-        inner_->on_time(at);
+        relayed_machine::on_time(at);
     }
-    std::optional<cluster_time> next_due() const override { return inner_->next_due(); }
-    std::uint64_t digest() const override { return inner_->digest(); }
-    const void* get() const noexcept override { return inner_->get(); }
-    frozen_machine freeze() const override { return inner_->freeze(); }
-    void load(byte_source& from, std::uint32_t version) override { inner_->load(from, version); }
 
 private:
-    std::unique_ptr<any_machine> inner_;
     service_checks& checks_;
 };
 

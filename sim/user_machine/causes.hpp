@@ -1,6 +1,8 @@
 // The mistakes in a user's machine that a report names as likely causes.
 #pragma once
 
+#include <string_view>
+
 namespace lockstep::sim {
 
 /// What has happened to the directory that a machine on disk opens.
@@ -8,6 +10,14 @@ struct store_origin {
     const char* when;
     const char* cause;  ///< if only a machine with this past differs
 };
+
+/// Whether a node that stops, or refuses to start, names the user's machine as the reason. An exception does not count,
+/// since a machine on disk also throws the errors of its disk.
+inline bool blames_machine(std::string_view why) {
+    if (why.contains("it fails at entry")) return false;
+    return why.contains("this program would change the past") || why.contains("this program has changed the") ||
+           why.contains("differs from that of the majority");
+}
 
 }  // namespace lockstep::sim
 
@@ -32,6 +42,9 @@ inline constexpr const char* low_version =
     "serialize() leaves out a field of the command, or version_of() names a version that lacks the field.";
 inline constexpr const char* unreadable_snapshot =
     "serialize() does not read the same fields as it, or snapshot(), writes.";
+inline constexpr const char* other_bytes =
+    "serialize() writes other bytes for a state that you count as equal, such as a cache, or a vector whose order "
+    "comes from an unordered container. Make the bytes equal, or give the machine a digest() of what counts.";
 
 // --- a machine on disk -----------------------------------------------------------------------------------------------
 

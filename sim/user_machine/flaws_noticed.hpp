@@ -1,7 +1,8 @@
 // Checks what the nodes make of a planted_flaw:
 // - if all states differ, every node tells so; if none differs, no node does;
 // - a damaged node stops, and no sound node does;
-// - a node that has stopped for that never starts with its stored state, unless the operator allows it.
+// - a node that has stopped for that never starts with its stored state, unless the operator allows it;
+// - a release that changes the past neither starts nor applies anything.
 #pragma once
 
 #include <sim/user_machine/planted_flaw.hpp>
@@ -35,6 +36,12 @@ public:
     void goes_on_from(node_id id, log_index state) {
         const bool was_condemned = condemned_.erase(id) != 0;
         if (was_condemned && state != log_index{}) wrong(id, "starts with the state that has diverged", state);
+    }
+
+    /// Call when a node with a changed_rule is refused, starts, or applies an entry.
+    void has_changed_past(node_id id, bool is_refused) {
+        world_.judged(checker_id::flaws_noticed);
+        if (!is_refused) wrong(id, "goes on with a release that has changed its past");
     }
 
     /// Call once the cluster has settled. `propose` gives a node one command.

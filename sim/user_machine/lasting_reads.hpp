@@ -41,6 +41,15 @@ public:
         node.mishaps_before_kept = node.mishaps_at_start;
     }
 
+    // What may cost a node the writes that it has not synced.
+    static std::uint64_t mishaps_of(machine& m) {
+        return m.counts().power_losses + m.counts().wiped + m.counts().failed_calls + m.disk().refused_for_room();
+    }
+    static bool is_damaged(const machine& m) {
+        const damage_counts& c = m.damage().counts();
+        return c.rotten_bits + c.rotten_reads + c.spoiled_sectors + c.astray_writes != 0;
+    }
+
 private:
     struct node_record {
         std::size_t history_at_start = 0;
@@ -52,13 +61,6 @@ private:
     std::size_t owed_by(machine& m) {
         const node_record& node = nodes_[m.id()];
         return mishaps_of(m) == node.mishaps_before_kept && !is_damaged(m) ? node.kept : 0;
-    }
-    static std::uint64_t mishaps_of(machine& m) {
-        return m.counts().power_losses + m.counts().wiped + m.counts().failed_calls + m.disk().refused_for_room();
-    }
-    static bool is_damaged(const machine& m) {
-        const damage_counts& c = m.damage().counts();
-        return c.rotten_bits + c.rotten_reads + c.spoiled_sectors + c.astray_writes != 0;
     }
 
     std::map<node_id, node_record> nodes_;

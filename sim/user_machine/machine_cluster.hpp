@@ -6,6 +6,7 @@
 #include <sim/checkers/node_invariants.hpp>
 #include <sim/checkers/node_sizes.hpp>
 #include <sim/core/cluster.hpp>
+#include <sim/user_machine/changed_rule.hpp>
 #include <sim/user_machine/flaws_noticed.hpp>
 #include <sim/user_machine/lone_run.hpp>
 #include <sim/user_machine/machine_clients.hpp>
@@ -31,6 +32,7 @@ public:
         for (const auto& m : machines()) m->set_state(state_path);
         watch_logs(state_path);
         add_onlooker(flaw_);
+        add_onlooker(rule_);
         add_onlooker(noticed_);
         add_onlooker(promises_);
         add_onlooker(operator_);
@@ -77,10 +79,14 @@ private:
         machine_kind kind = watched_kind(id);
         const machine_tuning tuning = machine_tuning_of(what_.tuned.node);
         flaw_.plant(id, kind);
+        rule_.plant(id, kind);
         if (flaw_.process_of(id).has_changed_command) promises_.has_changed_command(id);
         auto p = std::make_shared<machine_program>(std::move(o), kind, tuning, s, tell);
         // same_machine compares the states.
-        p->node.on_applied = [this, id](const raft::entry& e) { applied(id, e, 0); };
+        p->node.on_applied = [this, id](const raft::entry& e) {
+            goes_on(id);
+            applied(id, e, 0);
+        };
         p->node.on_installed = [this, id](log_position at) {
             ++installed_;
             installed(id, at, 0);
@@ -92,6 +98,7 @@ private:
             if (what.code) reported(m, who, {report::level::error, "does not start: " + what.text});
             if (!what.code || !is_meant_to_stop(m, what.text)) started(m, who, what);
             if (what.code) return;
+            goes_on(m.id());
             operator_.has_started(m.id());
             noticed_.goes_on_from(m.id(), program_of(m.id())->node.brief_status().applied);
         });
@@ -104,11 +111,18 @@ private:
         return p;
     }
 
+    void goes_on(node_id id) {
+        if (rule_.has_changed_past(id)) noticed_.has_changed_past(id, /*is_refused=*/false);
+    }
+
     machine_kind watched_kind(node_id id) {
         const machine_kind& kind = upgrades_.contains(id) ? *subject_.older : subject_.kind;
         machine_kind watched{{}, kind.version, kind.takes_bytes};
         watched.has_digest = kind.has_digest;
         watched.has_time = kind.has_time;
+        watched.layouts = kind.layouts;
+        // Every version answers with the reference's bytes.
+        watched.answer_in = [](const shared_bytes& answer, std::uint32_t, std::uint32_t) { return answer; };
         if (kind.open) watched.open = [this, id, &kind](const std::string& path) { return open_store(id, kind, path); };
         else
             watched.make = [this, id, &kind] {
@@ -146,6 +160,10 @@ private:
             m.set_in_service(false);
         } else if (is_outdated && says("the snapshot at index")) {
             upgrades_.erase(m.id());  // the others could not know of an old node that had never told its version
+        } else if (rule_.has_changed_past(m.id()) && says("would change the past")) {
+            noticed_.has_changed_past(m.id(), /*is_refused=*/true);
+        } else if (is_users_test() && blames_machine(why)) {
+            explain_objection(m.id(), "stops: " + why);
         } else if (says("differs from that of the majority")) {
             noticed_.outvoted(m.id());
             if (!says("cannot be written")) noticed_.condemned(m.id());
@@ -163,6 +181,14 @@ private:
         if (!faults_->atlas().is_damaged(m.id()) || !(goes_on || text.contains("there is no other member")))
             unexpected_end(m, text);
         else if (goes_on) resumed(m.id(), log_index{});
+    }
+
+    bool is_users_test() const { return subject_.findings != nullptr; }
+    /// A run without a cluster tells more than a node can, and its commands can be shrunk.
+    void explain_objection(node_id id, const std::string& what) {
+        if (w_.failed()) return;
+        lone_run(w_, subject_, same_).after_cluster();
+        same_.node_objects(id, what);
     }
 
     /// The operator removes a machine on disk, or else the verdict. The flaw is cured by then.
@@ -236,6 +262,10 @@ private:
         time_.await_timer();
         leaders_.check_end();
         reports_.check_end();
+        for (const auto& m : machines())
+            if (const machine_program* const p = site_.serving(m->id()); p && is_users_test())
+                if (p->node.brief_status().diverged != log_index{})
+                    explain_objection(m->id(), "reports that its state differs from that of another member");
         noticed_.check_end([this](node_id id) { clients_.propose_at(id); });
         let_empty_founder_listen();
         const auto present = members().present();
@@ -320,6 +350,7 @@ private:
     true_reports reports_{w_, site_, same_.history()};
     machine_clients clients_{w_, what_, site_, record(), same_, promises_, reads_, time_, leaders_, reports_};
     machine_restarts restarts_{w_, site_, *faults_, clients_, promises_, reads_};
+    changed_rule rule_{w_, what_, flaw_, site_, *faults_, restarts_, same_.history()};
     restore_faults restores_{w_, root_path};
     duration founding_wait_{};  ///< of an empty founder
     machine_operator operator_{w_,

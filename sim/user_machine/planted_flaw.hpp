@@ -4,6 +4,7 @@
 #include <sim/checkers/onlooker.hpp>
 #include <sim/user_machine/machine_flaw.hpp>
 #include <sim/user_machine/machine_program.hpp>
+#include <sim/user_machine/relayed_machine.hpp>
 #include <sim/user_machine/same_machine.hpp>
 
 #include <algorithm>
@@ -76,44 +77,30 @@ public:
 private:
     static constexpr std::size_t no_command = std::numeric_limits<std::size_t>::max();
 
-    class flawed_machine final : public any_machine {
+    class flawed_machine final : public relayed_machine {
     public:
         flawed_machine(const planted_flaw& flaw, node_id node, std::unique_ptr<any_machine> sound)
-            : flaw_(flaw), node_(node), sound_(std::move(sound)) {}
+            : relayed_machine(std::move(sound)), flaw_(flaw), node_(node) {}
 
-        void apply(const apply_context& at, const shared_bytes& command, std::uint32_t version,
-                   byte_sink& answer) override {
-            sound_->apply(at, command, version, answer);
-        }
         std::uint64_t digest() const override {
             const std::size_t commands = static_cast<const machine_copy*>(get())->commands;
-            return sound_->digest() ^ flaw_.error_in(node_, commands, is_loaded_);
+            return relayed_machine::digest() ^ flaw_.error_in(node_, commands, is_loaded_);
         }
-        std::optional<cluster_time> next_due() const override { return sound_->next_due(); }
-        void on_time(const apply_context& at) override { sound_->on_time(at); }
-        frozen_machine freeze() const override { return sound_->freeze(); }
         void load(byte_source& from, std::uint32_t version) override {
             is_loaded_ = true;
-            sound_->load(from, version);
-        }
-        const void* get() const noexcept override { return sound_->get(); }
-        void commit(const shared_bytes& mark, bool durable) override { sound_->commit(mark, durable); }
-        shared_bytes bookmark() const override { return sound_->bookmark(); }
-        checkpoint_rest checkpoint(const std::string& directory) const override {
-            return sound_->checkpoint(directory);
+            relayed_machine::load(from, version);
         }
 
     private:
         const planted_flaw& flaw_;
         node_id node_;
-        std::unique_ptr<any_machine> sound_;
         bool is_loaded_ = false;
     };
 
     /// Most flaws need a majority of sound voters throughout.
     static machine_flaw flaw_of(const scenario& what, const machine_subject& subject) {
         const auto wanted = static_cast<machine_flaw>(what.tuned.machine_flaw);
-        const bool fits = wanted == machine_flaw::restarts || (what.nodes >= 3 && what.founders == 0);
+        const bool fits = wanted >= machine_flaw::restarts || (what.nodes >= 3 && what.founders == 0);
         return subject.takes_flaws && fits && what.faulty > duration::zero() ? wanted : machine_flaw::none;
     }
 

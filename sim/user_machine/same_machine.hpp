@@ -93,6 +93,16 @@ public:
                     "has another state than the reference machine after " + command_text(copy.commands) + ": " + how);
     }
 
+    /// Call when a node itself has found the machine at fault. `what` continues a sentence about the node.
+    void node_objects(node_id id, const std::string& what) {
+        if (world_.failed()) return;
+        const bool wants_cause = !subject_.evidence || subject_.evidence->wants_cause;
+        const std::string cause =
+            wants_cause ? history_.likely_cause(/*has_loaded=*/true, nullptr) + " Or " + causes::other_bytes : "";
+        world_.fail(exit_class::correctness,
+                    "node " + std::to_string(id.value) + " " + what + ".\nLikely cause: " + cause, "a node objects");
+    }
+
 private:
     friend class same_store;
 

@@ -54,11 +54,14 @@ public:
         same_.save(copy_.name, [&] { frozen = copy_.machine->freeze(); });
         return [&same = same_, name = copy_.name, count = std::uint64_t{copy_.commands},
                 write = std::move(frozen)](byte_sink& to, std::uint32_t version) {
-            byte_buffer head;
-            append_le(head, count);
-            to.write(head);
+            to.write(bytes_le(count));
             same.save(name, [&] { write(to, version); });
         };
+    }
+    /// For a hash of the state. A node does without one if that throws.
+    void save(byte_sink& to, std::uint32_t version) const override {
+        to.write(bytes_le(std::uint64_t{copy_.commands}));
+        copy_.machine->save(to, version);
     }
     void load(byte_source& from, std::uint32_t version) override {
         std::array<std::byte, sizeof(std::uint64_t)> head{};

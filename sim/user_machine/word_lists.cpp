@@ -6,9 +6,11 @@
 
 #include <cereal/types/map.hpp>
 #include <cereal/types/string.hpp>
+#include <cereal/types/unordered_map.hpp>
 
 #include <map>
 #include <string>
+#include <unordered_map>
 
 namespace lockstep::sim {
 namespace {
@@ -67,6 +69,34 @@ struct fading_lists : word_lists<2> {
     }
 };
 
+/// Version 2 with the same bytes: other names, a nested struct, a hash table, and a member that a load derives.
+struct hashed_lists {
+    static constexpr std::uint32_t version = 2;
+
+    struct command : word_lists<2>::command {};
+    using answer = std::uint64_t;
+    struct page {
+        std::string text;
+        void serialize(auto& ar) { ar(text); }
+    };
+
+    std::unordered_map<std::uint64_t, page> pages;
+    std::size_t page_count = 0;
+
+    answer apply(const command& c, log_index index) {
+        word_lists<2> one{{{c.list, pages[c.list].text}}};
+        const answer sum = one.apply(c, index);
+        pages[c.list].text = one.lists[c.list];
+        page_count = pages.size();
+        return sum;
+    }
+    void save(auto& ar) const { ar(pages); }
+    void load(auto& ar) {
+        ar(pages);
+        page_count = pages.size();
+    }
+};
+
 word_lists<2>::command draw_word(random_generator& random) {
     word_lists<2>::command c{random.below(8), {}};
     for (std::uint64_t left = random.one_in(12) ? 0 : random.between(1, 80); left > 0; --left)
@@ -87,6 +117,11 @@ drawn_command always_encoded(drawn_command command) {
 }  // namespace
 
 run_result simulate_word_lists(const scenario& what, const run_hooks& hooks) {
+    if (what.tuned.machine_flaw == static_cast<std::uint64_t>(machine_flaw::rewritten)) {
+        scenario upgraded = what;
+        upgraded.tuned.upgraded_max = what.faulty;
+        return simulate_machine(subject_of<word_lists<2>>(&draw_word, {}, kind_of<hashed_lists>()), upgraded, hooks);
+    }
     machine_subject subject = what.tuned.machine_has_time ? subject_of<fading_lists>(&draw_word, {})
                                                           : subject_of<word_lists<2>>(&draw_word, {});
     subject.older = kind_of<word_lists<1>>();

@@ -142,6 +142,11 @@ TEST_CASE("a format that changes within a version is found") {
     check_refusal<till_with_tips<2>, till<>>(slip::none, "lower `version`");
 }
 
+TEST_CASE("an upgrade that a node refuses for its types fails with the node's message") {
+    check_refusal<till<>, till<double>>(slip::none, "this program has changed the command of version 1");
+    check_refusal(slip::snapshot_ignores_version, "this program has changed the state of version 1");
+}
+
 TEST_CASE("an old command with a new meaning is found") {
     check_refusal(slip::other_answer, "treat an old command differently");
     check_refusal(slip::other_state, "leaves another state");

@@ -331,8 +331,9 @@ inline void draw_machine_flaw(const world& w, scenario& s) {
     random_generator random = w.fork("machine flaw");
     const bool changes_members = s.founders != 0;
     if (!random.one_in(changes_members ? 6 : 2)) return;
-    s.tuned.machine_flaw = changes_members ? static_cast<std::uint64_t>(machine_flaw::restarts)
-                                           : random.between(1, static_cast<std::uint64_t>(machine_flaw::last));
+    const machine_flaw first = changes_members ? machine_flaw::restarts : machine_flaw::clock;
+    s.tuned.machine_flaw =
+        random.between(static_cast<std::uint64_t>(first), static_cast<std::uint64_t>(machine_flaw::last));
     if (random.one_in(2)) s.tuned.node.digest_interval = 1024;
 }
 

@@ -107,6 +107,21 @@ inline std::string misfit_of_versions(const machine_subject& subject) {
     return {};
 }
 
+/// Fails the test of an upgrade that a node refuses for its types, whatever the runs have shown.
+inline machine_report with_changed_types(machine_report report, const machine_subject& subject) {
+    if (!subject.older || subject.older->version > subject.kind.version) return report;
+    const std::uint32_t version = subject.older->version;
+    const machine_layouts stored = subject.older->layouts(version), own = subject.kind.layouts(version);
+    std::string retyped = retyped_text("command", version, stored.command, own.command);
+    if (retyped.empty()) retyped = retyped_text("state", version, stored.state, own.state);
+    if (retyped.empty()) retyped = retyped_text("answer", version, stored.answer, own.answer);
+    if (retyped.empty()) return report;
+    const std::string refusal = "an upgraded node refuses to start: " + retyped + retyped_advice + ".";
+    if (report.passed) return {false, report.seed, refusal, draw_machine_scenario(report.seed)};
+    report.text = refusal + "\n" + report.text;
+    return report;
+}
+
 }  // namespace detail
 
 LOCKSTEP_DECL run_result simulate_machine(const machine_subject& subject, const scenario& what,
@@ -123,8 +138,10 @@ LOCKSTEP_DECL scenario draw_machine_scenario(std::uint64_t seed) {
 LOCKSTEP_DECL machine_report check_seeds(const machine_subject& subject, std::uint64_t first, std::uint64_t count) {
     detail::explained_runs runs(subject, first, &simulate_machine);
     if (std::string why = detail::misfit_of_versions(subject); !why.empty())
-        return runs.completed({false, first, std::move(why), draw_machine_scenario(first)});
-    return runs.completed(detail::test_runs(runs, first, count).run());
+        return runs.completed(
+            detail::with_changed_types({false, first, std::move(why), draw_machine_scenario(first)}, subject));
+    machine_report report = detail::test_runs(runs, first, count).run();
+    return runs.completed(detail::with_changed_types(std::move(report), subject));
 }
 
 LOCKSTEP_DECL machine_report check_scenario(const machine_subject& subject, const scenario& what,
@@ -133,10 +150,11 @@ LOCKSTEP_DECL machine_report check_scenario(const machine_subject& subject, cons
         return {false, what.seed, "the scenario lacks the line \"workload machine\"", what};
     detail::explained_runs runs(subject, what.seed, &simulate_machine);
     if (std::string why = detail::misfit_of_versions(subject); !why.empty())
-        return runs.completed({false, what.seed, std::move(why), what});
+        return runs.completed(detail::with_changed_types({false, what.seed, std::move(why), what}, subject));
     seed_range seeds(what, seed_range::extent::until_met);
     while (!seeds.is_decided()) seeds.add(runs.run(seeds.next(), hooks));
-    return runs.completed(runs.with_trace(runs.explain(with_seed(what, seeds.seed()), seeds.result().outcome)));
+    machine_report report = runs.with_trace(runs.explain(with_seed(what, seeds.seed()), seeds.result().outcome));
+    return runs.completed(detail::with_changed_types(std::move(report), subject));
 }
 
 }  // namespace lockstep::sim

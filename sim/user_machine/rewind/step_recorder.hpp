@@ -56,6 +56,8 @@ public:
                     bytes_le(s.index.value, static_cast<std::uint64_t>(s.now.time_since_epoch().count()), s.number));
         };
     }
+    /// A start must not compare its bytes with those that the user's machine has left in a copied directory.
+    void save(byte_sink&, std::uint32_t) const override { throw broken_pipe{errc::too_large}; }
     void load(byte_source& from, std::uint32_t) override {
         const auto number = [&from] {
             std::array<std::byte, sizeof(std::uint64_t)> bytes{};

@@ -113,13 +113,17 @@ TEST_CASE("a stop that abandons a command is detected, unless the node has no le
     CHECK(b.outcome().checker == (has_leader ? "certain_stops" : ""));
 }
 
-TEST_CASE("a sound node that stops as diverged is detected") {
+TEST_CASE("a sound node that stops as diverged, or one that goes on with another past, is detected") {
     call_bench b;
     const std::vector<std::unique_ptr<machine>> machines;
     const machine_site site{machines, {}};
     const scenario what;
     planted_flaw none(b.w, what, site, b.subject, b.same.history());
-    flaws_noticed(b.w, site, none).outvoted(n1);
+    flaws_noticed noticed(b.w, site, none);
+    noticed.has_changed_past(n1, /*is_refused=*/true);
+    REQUIRE_FALSE(b.w.failed());
+    SECTION("stops") { noticed.outvoted(n1); }
+    SECTION("goes on") { noticed.has_changed_past(n1, /*is_refused=*/false); }
     CHECK(b.outcome().checker == "flaws_noticed");
 }
 
