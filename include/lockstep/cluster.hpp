@@ -22,6 +22,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -290,13 +291,15 @@ private:
     }
     machine_command encode(const command& c) {
         std::uint32_t version = 1;
+        std::string_view refusal;
         byte_sink bytes;
         bytes.held().reserve(usual_command_bytes);
         if constexpr (replicable<Machine>) {  // otherwise the constructor gives the one error
             version = version_of<Machine>(c);
             archives::write_value(bytes, c, version);
+            refusal = refusal_of_command<Machine>(c);
         }
-        return {.bytes = to_node(std::move(bytes.held())), .version = version};
+        return {.bytes = to_node(std::move(bytes.held())), .version = version, .refusal = refusal};
     }
     static answer to_answer(const machine_answer& encoded, error_code& error) {
         try {

@@ -5,6 +5,7 @@
 #include <sim/user_machine/value_comparison.hpp>
 
 #include <lockstep/cluster/machine/archives.hpp>
+#include <lockstep/cluster/machine/derived.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -57,6 +58,7 @@ public:
     std::string text() const { return text_.size() > text_max ? text_.substr(0, text_max) + "..." : text_; }
 
 private:
+    void print(const derived_member&) {}
     template <class T>
     void print([[maybe_unused]] const T& value) {
         using detail::is_a;

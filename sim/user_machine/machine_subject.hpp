@@ -16,6 +16,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace lockstep::sim {
@@ -35,7 +36,8 @@ struct drawn_command {
     std::function<bool(any_machine&, const apply_context&, byte_sink& answer)> apply_original;
     std::function<std::string()> text;
     std::shared_ptr<const void> original{};
-    std::string kind{};  ///< see value_kind.hpp
+    std::string kind{};          ///< see value_kind.hpp
+    std::string_view refusal{};  ///< why a node would not send it
 };
 
 /// A `const void*` is what any_machine::get() returns.
@@ -127,7 +129,8 @@ drawn_command erased(typename M::command drawn) {
             },
             [command, version] { return fields_of(*command, version); },
             command,
-            kind_of_value(*command)};
+            kind_of_value(*command),
+            refusal_of_command<M>(*command)};
 }
 
 template <replicable M>

@@ -153,6 +153,9 @@ private:
                               command_text(count) + ": " + *thrown,
                           "apply() refuses a command by throwing. That stops every node, at each start. Return the "
                           "refusal in the answer.");
+        if (!step.command.refusal.empty())
+            return accuse("refused command", "a node refuses " + command_text(count),
+                          std::string(step.command.refusal));
         if (!survives)
             return accuse("answer", "the answer to " + command_text(count) + " changes on its way to the caller",
                           "serialize() leaves out a field of the answer.");

@@ -1,5 +1,7 @@
-// The names of the user's types and enumerators, for reports. g++ and clang put them into __PRETTY_FUNCTION__.
+// The names of the user's enumerators, for reports. g++ and clang put them into __PRETTY_FUNCTION__.
 #pragma once
+
+#include <lockstep/cluster/machine/members/type_name.hpp>
 
 #include <array>
 #include <bit>
@@ -11,40 +13,15 @@
 
 namespace lockstep::sim::detail {
 
-template <class T>
-const char* signature_with_type() {
-    return __PRETTY_FUNCTION__;
-}
+using lockstep::detail::last_argument;
+using lockstep::detail::signature_with_type;
+using lockstep::detail::type_name;
+using lockstep::detail::unqualified;
+
 /// With an `auto` parameter, clang may merge the functions for equal values of two enumerations.
 template <class Enum, Enum Value>
 const char* signature_with_value() {
     return __PRETTY_FUNCTION__;
-}
-
-/// The last template argument in a signature, which ends like "[T = shop::order<2>]".
-inline std::string_view last_argument(std::string_view signature) {
-    signature.remove_suffix(1);
-    return signature.substr(signature.rfind("= ") + 2);
-}
-
-/// Drops scopes, template arguments and casts.
-inline std::string unqualified(std::string_view full) {
-    std::string name;
-    int depth = 0;
-    for (const char c : full) {
-        if (c == '<' || c == '(') ++depth;
-        else if (c == '>' || c == ')') --depth;
-        else if (depth == 0 && c == ':') name.clear();
-        else if (depth == 0) name += c;
-    }
-    return name;
-}
-
-/// Empty for an unnamed type.
-template <class T>
-const std::string& type_name() {
-    static const std::string name = unqualified(last_argument(signature_with_type<T>()));
-    return name;
 }
 
 template <class T>

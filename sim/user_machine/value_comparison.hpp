@@ -2,9 +2,8 @@
 // Parts that cannot be compared count as equal, so any type compiles.
 #pragma once
 
-#include <sim/user_machine/aggregate_fields.hpp>
-
 #include <lockstep/base/bytes.hpp>
+#include <lockstep/cluster/machine/members/public_fields.hpp>
 #include <lockstep/cluster/machine/newer_types.hpp>
 
 #include <algorithm>
@@ -21,6 +20,12 @@
 #include <variant>
 
 namespace lockstep::sim::detail {
+
+using lockstep::detail::tuple_like;
+using lockstep::detail::visit_fields;
+
+template <class T>
+concept has_visible_fields = lockstep::detail::has_public_fields<T> && std::is_aggregate_v<T>;
 
 template <class T, template <class...> class Template>
 inline constexpr bool is_a = false;

@@ -44,6 +44,25 @@ struct careless_diary : diary<> {
     answer apply(const command& line) { return line == "clock" ? ++clock : ++counted; }
 };
 
+template <bool SavesCount>
+struct forgetful_stock {
+    struct command {
+        int units = 0, batch = 0;
+        void serialize(auto& ar) { ar(units); }
+    };
+    using answer = int;
+    int stock = 0, count = 0;
+
+    answer apply(const command& c) {
+        stock += c.units;
+        return ++count;
+    }
+    void serialize(auto& ar) {
+        ar(stock);
+        if constexpr (SavesCount) ar(count);
+    }
+};
+
 /// Has one more field in its command than diary<>, under the same version.
 struct changed_diary : diary<> {
     using command = std::pair<std::string, std::uint32_t>;
@@ -211,4 +230,17 @@ TEST_CASE("a new member does not send a command that it has changed under its ve
     CHECK(error_of(changed->async_apply({"new", 7}, use_future)) == errc::newer_format);
     CHECK(n.reports_soon("raise `version`"));
     CHECK(lines_of(n[1]).empty());
+}
+
+TEST_CASE("a node refuses a state that serialize() leaves a member out of, and a command that would lose a value") {
+    nodes n(1);
+    const auto refused = n.make<forgetful_stock<false>>(n.options(1));
+    CHECK(error_of(refused->async_start(use_future)) == errc::invalid_argument);
+    CHECK(refused->failure().contains(" of `forgetful_stock`"));
+    CHECK_FALSE(std::filesystem::exists(n.directory(1)));
+
+    const auto node = n.started<forgetful_stock<true>>(n.options(1));
+    CHECK(error_of(node->async_apply({.units = 5, .batch = 17}, use_future)) == errc::invalid_argument);
+    CHECK(n.reports_soon("leaves out a field of the command"));
+    CHECK(get(node->async_apply({.units = 5}, use_future)) == 1);
 }

@@ -144,6 +144,23 @@ struct last_value {
     friend bool operator==(const last_value&, const last_value&) = default;
 };
 
+/// No answer depends on either field that serialize() leaves out.
+template <bool MarksNote>
+struct noted_sum {
+    struct command {
+        int amount = 0, urgency = 0;
+        void serialize(auto& ar) { ar(amount); }
+    };
+    using answer = int;
+    int sum = 0, note = 0;
+
+    answer apply(const command& c) { return sum += c.amount; }
+    void serialize(auto& ar) {
+        ar(sum);
+        if constexpr (MarksNote) ar(derived(note));
+    }
+};
+
 /// Its clock first ticks a second after its first command.
 struct stopwatch {
     using command = bool;
@@ -203,6 +220,19 @@ TEST_CASE("operator== reveals a lost field that no answer shows") {
     test.draw = [](random_generator& r) { return r.between(1, 100); };
     const scenario one = parse_scenario("scenario 1\nworkload machine\nnodes 1\nfaulty 1s\n").what;
     check_says(check_machine(test, one).text, {"operator== tells the two apart", "leaves out a field of the machine"});
+}
+
+TEST_CASE("a test fails if a node would refuse the machine or a command") {
+    const scenario alone = parse_scenario("scenario 1\nworkload machine\nalone 5\n").what;
+    const auto report_of = [&]<class M>(const M&, int urgency) {
+        const auto draw = [urgency](random_generator&) { return typename M::command{1, urgency}; };
+        return check_machine(machine_test<M>{.draw = draw}, alone);
+    };
+    CHECK(report_of(noted_sum<true>(), 0).passed);
+    check_says(report_of(noted_sum<true>(), 1).text, {"a node refuses command 1", " of `command`"});
+    const machine_report unmarked = report_of(noted_sum<false>(), 0);
+    CHECK_FALSE(unmarked.passed);
+    check_says(unmarked.text, {"a node refuses to start", " of `noted_sum`"});
 }
 
 TEST_CASE("an apply() that is not deterministic is found") {

@@ -82,7 +82,7 @@ struct counter {
     std::uint64_t digest() const { return sum; }
     bool operator==(const counter& other) const { return sum == other.sum; }
     void serialize(auto& ar) {
-        ar(sum);
+        ar(sum, derived(cached));
         if (planted != bug::loses_feed) ar(sums);
     }
 };

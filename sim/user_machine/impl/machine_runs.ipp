@@ -122,6 +122,15 @@ inline machine_report with_changed_types(machine_report report, const machine_su
     return report;
 }
 
+/// Fails a test whose machine no node would start with. The runs come first, since they show what the loss does.
+inline machine_report with_refusal(machine_report report, const machine_subject& subject, const scenario& first) {
+    const std::string why(subject.kind.refusal());
+    if (why.empty()) return report;
+    if (report.passed) return {false, first.seed, "a node refuses to start: " + why, first};
+    report.text += "\nA node refuses to start: " + why;
+    return report;
+}
+
 }  // namespace detail
 
 LOCKSTEP_DECL run_result simulate_machine(const machine_subject& subject, const scenario& what,
@@ -141,6 +150,7 @@ LOCKSTEP_DECL machine_report check_seeds(const machine_subject& subject, std::ui
         return runs.completed(
             detail::with_changed_types({false, first, std::move(why), draw_machine_scenario(first)}, subject));
     machine_report report = detail::test_runs(runs, first, count).run();
+    report = detail::with_refusal(std::move(report), subject, draw_machine_scenario(first));
     return runs.completed(detail::with_changed_types(std::move(report), subject));
 }
 
@@ -154,6 +164,7 @@ LOCKSTEP_DECL machine_report check_scenario(const machine_subject& subject, cons
     seed_range seeds(what, seed_range::extent::until_met);
     while (!seeds.is_decided()) seeds.add(runs.run(seeds.next(), hooks));
     machine_report report = runs.with_trace(runs.explain(with_seed(what, seeds.seed()), seeds.result().outcome));
+    report = detail::with_refusal(std::move(report), subject, what);
     return runs.completed(detail::with_changed_types(std::move(report), subject));
 }
 

@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace lockstep {
@@ -69,6 +70,8 @@ struct machine_kind {
     std::function<std::unique_ptr<any_machine>(const std::string& directory)> open{};
     bool has_time = false;                       ///< it takes an apply_context, so its log needs time entries
     std::vector<std::string> ignored_members{};  ///< a warning for each one with a wrong signature
+    /// Why a node must not start with this machine, or empty. Runs the user's code.
+    std::string_view (*refusal)() = [] { return std::string_view(); };
     bool has_digest = false;
     // Each of the following may be null, and may throw what serialize() throws.
     machine_layouts (*layouts)(std::uint32_t version) = nullptr;

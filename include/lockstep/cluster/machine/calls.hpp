@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string_view>
 
 namespace lockstep {
 
@@ -29,6 +30,7 @@ struct machine_command {
     request_id request{};            ///< for `request`
     std::uint64_t sessions_max = 0;  ///< for `open_session`
     lockstep::term term{};           ///< for `in_term`: every node skips the command if its entry has another term
+    std::string_view refusal{};      ///< if set, the node reports this static text, and does not send the command
     friend bool operator==(const machine_command&, const machine_command&) = default;
 };
 

@@ -4,8 +4,10 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/cluster/machine/any_machine.hpp>
 #include <lockstep/cluster/machine/archives.hpp>
+#include <lockstep/cluster/machine/derived.hpp>
 #include <lockstep/cluster/machine/ignored_members.hpp>
 #include <lockstep/cluster/machine/lowest_version.hpp>
+#include <lockstep/cluster/machine/members/omitted_members.hpp>
 #include <lockstep/cluster/machine/shape_archive.hpp>
 
 #include <concepts>
@@ -14,6 +16,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -229,6 +232,25 @@ machine_layouts layouts_of(std::uint32_t version) {
     return all;
 }
 
+/// Why no node starts with this machine: serialize() leaves out a member of the state or the answer. Otherwise empty.
+/// Those come out of apply(), when it is too late to refuse anything.
+template <replicable M>
+std::string_view refusal_of_machine() {
+    if constexpr (!stored_machine<M>) {
+        static const detail::omitted_members<M> of_state("machine", version_of_machine<M>());
+        if (!of_state.first().empty()) return of_state.first();
+    }
+    static const detail::omitted_members<typename M::answer> of_answer("answer", version_of_machine<M>());
+    return of_answer.first();
+}
+
+/// Why this command is not sent: it has a value in a member that serialize() leaves out. Otherwise empty.
+template <replicable M>
+std::string_view refusal_of_command(const typename M::command& command) {
+    static const detail::omitted_members<typename M::command> omitted("command", version_of_machine<M>());
+    return omitted.lost_in(command);
+}
+
 template <replicable M>
 machine_kind kind_of() {
     using command = typename M::command;
@@ -238,6 +260,7 @@ machine_kind kind_of() {
     else kind.make = [] { return std::make_unique<machine_of<M>>(); };
     kind.has_time = applies_with_context<M> || has_timers<M>;
     kind.ignored_members = detail::ignored_members_of<M>(has_timers<M>);
+    kind.refusal = &refusal_of_machine<M>;
     kind.shape = &archives::shape_archive::shape_of<command>;
     kind.former_shape = &archives::shape_archive::former_shape_of<command>;
     kind.keeps_to = &archives::shape_archive::keeps_to<command>;

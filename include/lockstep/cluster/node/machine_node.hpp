@@ -36,6 +36,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -65,7 +66,7 @@ public:
     machine_node(cluster_options options, const machine_kind& kind, runtime_type& rt, file_system_type& fs,
                  typename P::byte_streams& streams, typename P::observer& observer, const machine_tuning& tuning = {})
         : options_(std::move(options)), takes_bytes_(kind.takes_bytes), class_versions_(kind),
-          ignored_members_(kind.ignored_members), rt_(rt), fs_(fs), observer_(observer),
+          ignored_members_(kind.ignored_members), refusal_(kind.refusal), rt_(rt), fs_(fs), observer_(observer),
           member_(member_options_of(options_, tuning, kind.has_time), rt, fs, streams, observer,
                   callbacks_for_member()),
           founding_(rt, fs, streams), start_(member_, rt, fs, streams),
@@ -101,6 +102,8 @@ public:
         member_.begin_start(std::move(started));
         if (auto wrong = member_.use_certificates(); wrong.code) return member_.life().refuse_start(std::move(wrong));
         for (const std::string& text : ignored_members_) observer_.observe({report::level::warning, text});
+        if (const std::string why(refusal_()); !why.empty())
+            return member_.life().refuse_start({errc::invalid_argument, why});
         if (start_result why = rewind_.check_options(); why.code) return member_.life().refuse_start(std::move(why));
         founding_.check(founding_rules_of(options_, options_.directory), [this](start_result why) {
             if (why.code) member_.life().refuse_start(std::move(why));
@@ -153,6 +156,7 @@ public:
         const time_point now = rt_.now();
         done = meter_.count_command(std::move(done), now);
         if (member_.life().stopped() || is_stopping_) done(errc::halted, {});
+        else if (!command.refusal.empty()) refuse_command(command.refusal, std::move(done));
         else commands_.add(last_ticket_ + 1, command, deadline_after(now, timeout), std::move(done));
         return ++last_ticket_;
     }
@@ -283,6 +287,11 @@ private:
         log_index wanted;
         snapshot_handler done;
     };
+
+    void refuse_command(std::string_view why, answer_handler done) {
+        if (reported_refusals_.insert(why).second) observer_.observe({report::level::error, std::string(why)});
+        done(errc::invalid_argument, {});
+    }
 
     std::uint64_t await_leadership(std::optional<term> until_end_of, term_handler done) {
         if (member_.life().stopped()) done(errc::halted, {});
@@ -550,6 +559,8 @@ private:
     const bool takes_bytes_;
     class_version_warning class_versions_;
     const std::vector<std::string> ignored_members_;
+    std::string_view (*const refusal_)();
+    std::set<std::string_view> reported_refusals_;  ///< of commands
     runtime_type& rt_;
     file_system_type& fs_;
     typename P::observer& observer_;
