@@ -5,6 +5,7 @@
 #include <lockstep/base/random.hpp>
 #include <lockstep/cluster/machine/archives.hpp>
 #include <lockstep/cluster/machine/command_shape.hpp>
+#include <lockstep/cluster/machine/derived.hpp>
 #include <lockstep/cluster/machine/layout_notes.hpp>
 #include <lockstep/cluster/machine/type_layout.hpp>
 
@@ -92,7 +93,7 @@ public:
     // These hide cereal's operators, so that visit() sees each field first.
     template <class... Fields>
     shape_archive& operator()(const Fields&... fields) {
-        layout_.begin_call();
+        if constexpr (!(std::same_as<Fields, derived_member> && ...)) layout_.begin_call();  // a mark is no change
         (visit(fields), ...);
         return *this;
     }
