@@ -56,13 +56,6 @@ struct sim_host_policies : sim_policies<program_observer> {
 };
 using sim_host = lockstep::detail::host_node<sim_host_policies>;
 
-/// A member of a group buffers its outcomes. A short run fills only a small buffer.
-inline machine_tuning member_tuning_of(const tunables& t) {
-    machine_tuning tuning = machine_tuning_of(t.node);
-    tuning.outcome_buffer_bytes = 256;
-    return tuning;
-}
-
 /// One run of one member.
 struct hosted_member {
     enum class phase : std::uint8_t { starting, running, handing_over, ending };
@@ -70,7 +63,7 @@ struct hosted_member {
     hosted_member(sim_host& host, sim_file_system& fs, member_watch& checkers, const cluster_options& options,
                   const tunables& t)
         : watch(checkers), group(host.parts(), watch.place.group, options, counting_kind(watch, t, fs), fs, observer,
-                                 member_tuning_of(t)) {}
+                                 machine_tuning_of(t.node)) {}
 
     member_watch& watch;
     phase is = phase::starting;

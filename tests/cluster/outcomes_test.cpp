@@ -63,6 +63,23 @@ struct orders_2 {
     }
 };
 
+/// A second version that has no sessions, and so need not keep the first one's answer.
+struct counted_orders : orders<> {
+    static constexpr std::uint32_t version = 2;
+    using answer = std::uint64_t;
+    answer apply(command units) { return orders::apply(units) ? booked.size() : 0; }
+};
+
+/// Its serialize() may run only on a copy or on a new state.
+struct totalled_orders : orders<> {
+    long total = 0;
+    answer apply(command units) { return (total += units) <= 180 && orders::apply(units); }
+    void serialize(auto& ar) {
+        ar(booked, lockstep::derived(total));
+        for (const auto& [units, count] : booked) total += units * count;
+    }
+};
+
 struct stamps {
     using command = long;
     using answer = bool;
@@ -167,6 +184,19 @@ TEST_CASE("other containers, another way to write them, and a proper new version
     s.open<orders_2<100>>();
     CHECK(s.refusal<orders_2<100>>().empty());
     CHECK_FALSE(s.refusal<orders_2<85>>().empty());
+}
+
+TEST_CASE("a version with another answer starts again and again") {
+    shop s;
+    s.open();
+    for (int run = 0; run < 3; ++run) s.open<counted_orders>();
+    CHECK(s.refusal<counted_orders>().empty());
+}
+
+TEST_CASE("hashing a state does not change it") {
+    shop s;
+    const auto node = s.open<totalled_orders>();
+    CHECK(get(node->async_read([](const totalled_orders& o) { return o.total; }, use_future)) == 180);
 }
 
 TEST_CASE("a directory without outcomes starts, and is protected from then on") {

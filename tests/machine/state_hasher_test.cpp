@@ -10,6 +10,7 @@
 #include <cereal/types/string.hpp>
 #include <cereal/types/unordered_map.hpp>
 #include <cereal/types/unordered_set.hpp>
+#include <cereal/types/utility.hpp>
 #include <cereal/types/vector.hpp>
 
 #include <algorithm>
@@ -66,6 +67,11 @@ struct listed_by_hand {
     void save(auto& ar) const { ar(std::vector(numbers.begin(), numbers.end())); }
 };
 
+struct partly_computed {
+    pair_of_numbers plain;
+    void save(auto& ar) const { ar(plain.first + plain.second, plain); }
+};
+
 }  // namespace
 
 TEST_CASE("a state's hash sees each value and its place") {
@@ -78,12 +84,16 @@ TEST_CASE("a state's hash sees each value and its place") {
     std::vector<int> swapped = numbers;
     std::swap_ranges(swapped.begin() + 1022, swapped.begin() + 2046, swapped.begin() + 2046);  // two whole blocks
     CHECK(differ(numbers, swapped));
+    CHECK(differ(partly_computed{{1, 2}}, partly_computed{{2, 1}}));
     CHECK(differ(listed_by_hand{{1, 2}}, listed_by_hand{{1, 3}}));
 }
 
 TEST_CASE("a state's hash ignores names, nesting and the choice of a container") {
     CHECK(hash_of(pair_of_numbers{1, 2}) == hash_of(renamed_and_nested{{1}, {2}}));
     CHECK_FALSE(differ(std::map<int, int>{{1, 2}, {3, 4}}, std::unordered_map<int, int>{{1, 2}, {3, 4}}));
+    const std::map<int, int> tree{{1, 2}, {3, 4}};
+    const std::unordered_map<int, int> table(tree.begin(), tree.end());
+    CHECK_FALSE(differ(std::pair(tree, table), std::pair(table, tree)));
     const double nan = std::numeric_limits<double>::quiet_NaN();
     CHECK(hash_of(std::vector{nan}) == hash_of(std::vector{-nan}));
 }

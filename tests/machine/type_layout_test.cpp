@@ -133,7 +133,7 @@ TEST_CASE("the difference of two layouts names the field and both types") {
     CHECK(layout_difference("nothing", "string") == "field 1 was absent, and is now string");
     CHECK(layout_difference("maybe(2*u8)", "maybe(u8)") == "field 2 of the value of field 1 was u8, and is now absent");
     CHECK(layout_difference("maybe(u8)", "pointer(u8)") == "field 1 was maybe(u8), and is now pointer(u8)");
-    CHECK(layout_difference("one_of(u8|f32)", "one_of(u8)") == "alternative 2 of field 1 is now absent");
+    CHECK(layout_difference("one_of(u8|f32)", "one_of(u8)").empty());  // an older program, during an upgrade
     CHECK(layout_difference("one_of(u8|f32)", "one_of(u8||f32)") ==
           "field 1 of alternative 2 of field 1 was f32, and is now absent");
     CHECK(layout_difference("5000000000*(u8 f32) i8", "5000000001*(u8 f32) i8") ==

@@ -8,17 +8,19 @@ namespace lockstep {
 /// Equal states may have their bytes in another order, so the hash has one part without the order and one with it.
 struct state_hash {
     std::uint64_t values = 0;  ///< of how often each byte occurs
-    /// Of the bytes in their order, except for the order of the items of an unordered container. 0 if serialize() may
-    /// have written something else in an arbitrary order.
+    /// Of the bytes in their order. The items of an unordered container are summed, and *loose* values are left out:
+    /// those whose bytes serialize() may have written in an arbitrary order.
     std::uint64_t order = 0;
-    std::uint32_t unordered = 0;  ///< how many unordered containers the state has
+    /// Of the places of unordered containers and loose values. The lowest bit says whether there is a loose one.
+    std::uint32_t scheme = 0;
+
+    bool has_loose_values() const noexcept { return (scheme & 1u) != 0; }
     friend bool operator==(const state_hash&, const state_hash&) = default;
 };
 
 /// The two may come from programs that have chosen other containers for the same bytes.
 inline bool states_differ(const state_hash& a, const state_hash& b) noexcept {
-    const bool compares_order = a.order != 0 && b.order != 0 && a.unordered == b.unordered;
-    return a.values != b.values || (compares_order && a.order != b.order);
+    return a.values != b.values || (a.scheme == b.scheme && a.order != b.order);
 }
 
 }  // namespace lockstep

@@ -27,6 +27,7 @@ public:
 
     /// Call once. The `detail` of a failure is the node's message. Throws if a machine on disk cannot be copied.
     storage_error run() {
+        if (const std::string why(kind_.refusal()); !why.empty()) return {errc::invalid_argument, why};
         if (storage_error failure = node_.open(kind_.takes_bytes); failure.code) return with_cause(failure);
         if (storage_error failure = read_outvoted(); failure.code) return with_cause(failure);
         if (storage_error failure = kind_.open ? open_on_disk() : open_in_memory(); failure.code) return failure;

@@ -53,8 +53,7 @@ inline machine_tuning group_tuning(const cluster_options& options) {
     t.offers_rewind = false;
     t.turn_interval = std::clamp<duration>(options.raft.heartbeat_interval, t.turn_interval, std::chrono::seconds(1));
     t.note_interval = std::chrono::seconds(1);
-    t.syncs_note = false;           // the host's summary does that for all its groups
-    t.outcome_buffer_bytes = 4096;  // so that a group holds no descriptor for them
+    t.syncs_note = false;  // the host's summary does that for all its groups
     t.snapshots.store.pack_bytes = 4 * mib;
     t.snapshots.collection.grown_bytes = 8 * mib;
     t.snapshots.collection.unused_bytes_max = 8 * mib;

@@ -118,6 +118,8 @@ public:
     std::uint32_t command_version() const noexcept { return command_version_; }  ///< 0 if it had no command
     /// The last entry that has reached the user's machine since it was made or loaded; 0 if there is none.
     log_index changed_at() const noexcept { return changed_at_; }
+    /// The size of the user's machine in the snapshot that it was loaded from; 0 if there is none.
+    std::uint64_t loaded_bytes() const noexcept { return loaded_bytes_; }
     /// Whether the members compare hashes of this state. Those of another version may write it differently.
     bool compares_hashes() const noexcept {
         return kind_.make && !kind_.has_digest && kind_.version == version_reached();
@@ -130,7 +132,7 @@ public:
     /// The result is valid until the next call. Precondition: `version` is at most version().
     LOCKSTEP_DECL const machine_layouts& layouts_of(std::uint32_t version) const;
     /// All that layouts_of() has returned. Applying an entry asks it for the versions that the entry uses.
-    std::shared_ptr<const layouts_by_version> layouts() const noexcept { return layouts_; }
+    shared_layouts layouts() const noexcept { return layouts_; }
 
     // --- a machine on disk -------------------------------------------------------------------------------------------
 
@@ -227,10 +229,11 @@ private:
     entry_outcome outcome_ = entry_outcome::nothing;
     std::uint32_t command_version_ = 0;
     log_index changed_at_;
+    std::uint64_t loaded_bytes_ = 0;
     bool has_unhashed_ = false;   ///< changes since the last state mark
     std::vector<bool> replayed_;  ///< for each entry that replay() has applied, newest last: whether it had a command
     std::size_t unlisted_ = 0;    ///< the newest of these, which apply() has yet to list
-    mutable std::shared_ptr<const layouts_by_version> layouts_ = std::make_shared<layouts_by_version>();
+    mutable shared_layouts layouts_ = std::make_shared<layouts_by_version>();
 
     // Of a machine on disk.
     std::string directory_;

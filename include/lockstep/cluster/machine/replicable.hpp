@@ -165,18 +165,15 @@ public:
             return frozen(std::make_unique<decltype(machine_.snapshot())>(machine_.snapshot()));
         else return frozen(std::make_unique<M>(machine_));
     }
-    void save(byte_sink& to, std::uint32_t version) const override { write(to, machine_, version); }
     void load(byte_source& from, std::uint32_t version) override { archives::read_value(from, machine_, version); }
 
 private:
     template <class Copy>
     static frozen_machine frozen(std::unique_ptr<Copy> copy) {
-        return [kept = std::move(copy)](byte_sink& to, std::uint32_t version) { write(to, *kept, version); };
-    }
-    /// snapshot() may have listed the items of a hash table.
-    static void write(byte_sink& to, const auto& state, std::uint32_t version) {
-        if (takes_snapshots<M> && to.hasher()) to.hasher()->forget_order();
-        archives::write_value(to, state, version);
+        return [kept = std::move(copy)](byte_sink& to, std::uint32_t version) {
+            if (takes_snapshots<M> && to.hasher()) to.hasher()->doubt_sequences();
+            archives::write_value(to, *kept, version);
+        };
     }
 };
 

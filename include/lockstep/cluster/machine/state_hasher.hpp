@@ -21,6 +21,7 @@ namespace lockstep {
 enum class value_role : std::uint8_t {
     wrapper,    ///< stands for another value, as a name-value pair does
     ordered,    ///< a number, or a standard type that writes its parts in a fixed order
+    sequence,   ///< the same, for a container without keys
     pointer,    ///< writes an id that depends on which pointers came before
     unordered,  ///< a container whose items come in any order
     heap,       ///< a priority_queue, whose order depends on the standard library
@@ -29,26 +30,27 @@ enum class value_role : std::uint8_t {
 
 class state_hasher {
 public:
+    /// Call first if the state is a summary, whose sequences may list the items of a hash table.
+    void doubt_sequences() noexcept { doubts_sequences_ = true; }
+
     /// Call both around each value that the archive writes.
     void enter(value_role role, const void* value, std::size_t size) {
         const auto begin = reinterpret_cast<std::uintptr_t>(value);
+        const value_scope outer = scopes_.empty() ? value_scope{} : scopes_.back();
         value_scope scope{role, begin, begin + size};
-        if (!scopes_.empty()) {
-            const value_scope& outer = scopes_.back();
-            const bool is_member = outer.begin <= scope.begin && scope.end <= outer.end;
-            if (role == value_role::wrapper && outer.role != value_role::unordered) scope = outer;
-            else if (outer.role == value_role::user && !is_member) forget_order();
-            scope.is_item = outer.role == value_role::unordered;
-        }
-        if (role == value_role::heap || (role == value_role::pointer && !outer_.empty())) forget_order();
-        if (role == value_role::unordered) ++hash_.unordered;
+        if (role == value_role::wrapper && outer.role != value_role::unordered) scope = outer;
+        scope.is_item = outer.role == value_role::unordered && !outer.is_loose;
         if (scope.is_item) outer_.push_back(std::exchange(stream_, {held_.size()}));
+        scope.is_loose = outer.is_loose || begins_loose(scope, outer);
+        if (!outer.is_loose && (scope.is_loose || role == value_role::unordered))
+            places_ += mix64(2 * stream_.bytes + (scope.is_loose ? 1 : 0));
+        has_loose_ = has_loose_ || scope.is_loose;
         scopes_.push_back(scope);
     }
     void leave() {
         const value_scope scope = scopes_.back();
-        scopes_.pop_back();
         if (scope.role == value_role::unordered) append(bytes_le(scope.sum_of_items));
+        scopes_.pop_back();
         if (!scope.is_item) return;
         scopes_.back().sum_of_items += fold();
         stream_ = outer_.back();
@@ -58,10 +60,9 @@ public:
     void add(byte_view bytes) {
         std::uint64_t sum = 0;
         for (const std::byte b : bytes) sum += weights[std::to_integer<std::size_t>(b)];
-        hash_.values += sum;
+        values_ += sum;
         append(bytes);
     }
-    void forget_order() noexcept { has_order_ = false; }
 
     /// Whether a number of this name is cereal's own, which it writes differently when it meets something again.
     bool skips(std::string_view name) const {
@@ -70,8 +71,8 @@ public:
     }
 
     state_hash finish() {
-        hash_.order = has_order_ ? fold() | 1u : 0;
-        return hash_;
+        const auto scheme = static_cast<std::uint32_t>(mix64(places_ + ordered_bytes_));
+        return {values_, fold(), scheme << 1u | (has_loose_ ? 1u : 0u)};
     }
 
 private:
@@ -83,20 +84,32 @@ private:
     }();
 
     struct value_scope {
-        value_role role{};
+        value_role role = value_role::ordered;
         std::uintptr_t begin = 0;
         std::uintptr_t end = 0;
         bool is_item = false;  ///< of an unordered container
+        bool is_loose = false;
         std::uint64_t sum_of_items = 0;
     };
     /// The bytes of the state or of one item. They are hashed in whole blocks, so the sizes of the writes do not count.
     struct stream {
         std::size_t begin = 0;  ///< in `held_`
         std::uint64_t blocks = 0;
+        std::uint64_t bytes = 0;
     };
 
+    bool begins_loose(const value_scope& scope, const value_scope& outer) const noexcept {
+        const bool is_member = outer.begin <= scope.begin && scope.end <= outer.end;
+        return (outer.role == value_role::user && !is_member) || scope.role == value_role::heap ||
+               (scope.role == value_role::pointer && !outer_.empty()) ||
+               (scope.role == value_role::sequence && doubts_sequences_);
+    }
+
     void append(byte_view bytes) {
-        while (has_order_ && !bytes.empty()) {
+        if (!scopes_.empty() && scopes_.back().is_loose) return;
+        stream_.bytes += bytes.size();
+        ordered_bytes_ += bytes.size();
+        while (!bytes.empty()) {
             const std::size_t count = std::min(bytes.size(), stream_.begin + block_bytes - held_.size());
             held_.append_range(bytes.first(count));
             bytes = bytes.subspan(count);
@@ -109,8 +122,11 @@ private:
         return mix64(stream_.blocks);
     }
 
-    state_hash hash_;
-    bool has_order_ = true;
+    std::uint64_t values_ = 0;
+    std::uint64_t places_ = 0;
+    std::uint64_t ordered_bytes_ = 0;
+    bool has_loose_ = false;
+    bool doubts_sequences_ = false;
     byte_buffer held_;
     stream stream_;
     std::vector<stream> outer_;  ///< the streams that wait for the end of an item

@@ -126,9 +126,7 @@ private:
         for (std::size_t i = 0; i < common; ++i)
             if (std::string found = of_fields(was.inside[i], is.inside[i], " of " + part(i)); !found.empty())
                 return found;
-        if (!is_choice || has_given_up_ || common == was.inside.size() || common == 0) return {};
-        const auto may_be_cut = [](const layout_field& f) { return is_unknown(field_cursor(f.inside.back()).next()); };
-        return may_be_cut(was) || may_be_cut(is) ? "" : part(common) + " is now absent";
+        return {};  // an alternative that a program lacks fails when it is read
     }
 
     bool has_given_up_ = false;

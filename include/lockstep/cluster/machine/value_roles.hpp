@@ -1,11 +1,13 @@
 // Tells a state_hasher the role of each type that cereal serializes.
 #pragma once
 
+#include <lockstep/cluster/machine/derived.hpp>
 #include <lockstep/cluster/machine/state_hasher.hpp>
 
 #include <cereal/cereal.hpp>
 
 #include <queue>
+#include <ranges>
 #include <tuple>
 #include <type_traits>
 #include <variant>
@@ -36,7 +38,8 @@ consteval value_role role_of() {
     if constexpr (!std::is_class_v<T> || is_instance_of<T, cereal::SizeTag> || is_instance_of<T, cereal::BinaryData> ||
                   is_instance_of<T, cereal::MapItem>)
         return value_role::ordered;
-    else if constexpr (is_instance_of<T, cereal::NameValuePair> || std::is_base_of_v<traits::detail::BaseCastBase, T>)
+    else if constexpr (is_instance_of<T, cereal::NameValuePair> || std::is_base_of_v<traits::detail::BaseCastBase, T> ||
+                       std::is_same_v<T, derived_member>)
         return value_role::wrapper;
     else if constexpr (traits::has_member_serialize<T, Archive>::value || traits::has_member_save<T, Archive>::value)
         return value_role::user;
@@ -44,6 +47,8 @@ consteval value_role role_of() {
         return value_role::pointer;
     else if constexpr (requires { typename T::hasher; }) return value_role::unordered;
     else if constexpr (is_instance_of<T, std::priority_queue>) return value_role::heap;
+    else if constexpr (like_standard_type<T> && std::ranges::range<T> && !requires { typename T::key_type; })
+        return value_role::sequence;
     else return like_standard_type<T> ? value_role::ordered : value_role::user;
 }
 

@@ -79,7 +79,7 @@ public:
           store_(member_, machine_, keeper_, rt, tuning.commit_interval),
           marks_(member_, kind, tuning.window_time_max, tuning.resend_after), time_(member_, rt, kind),
           digests_(member_, machine_, rt, tuning.withhold_time_max),
-          outcomes_(machine_, rt, {fs, options_.directory, tuning.outcome_buffer_bytes}, tuning.hashing,
+          outcomes_(machine_, rt, {fs, options_.directory}, tuning.hashing,
                     [this](const machine_digest& hash) { digests_.share(hash); }),
           commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
           reads_(member_, machine_, rt, options_.reads_max,

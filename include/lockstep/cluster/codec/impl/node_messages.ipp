@@ -95,7 +95,7 @@ void serialize(Archive& ar, digest_report& d) {
 }
 template <class Archive>
 void serialize(Archive& ar, state_hash& h) {
-    ar(h.values, h.order, h.unordered);
+    ar(h.values, h.order, h.scheme);
 }
 inline void save(codec::output_archive& ar, const machine_digest& d) {
     ar(d.index, d.digest, d.loaded);

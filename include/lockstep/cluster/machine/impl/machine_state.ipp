@@ -97,6 +97,7 @@ LOCKSTEP_LAZY_DECL storage_error machine_state::load(log_position at, byte_sourc
     loaded_ = at.index;
     return run_guarded([&] {
         const std::uint32_t version = load_head(at, from);
+        loaded_bytes_ = from.left();
         machine_ = kind_.make();
         const detail::feed_notes::scope noting(feeds_);
         machine_->load(from, version);
@@ -146,6 +147,7 @@ LOCKSTEP_DECL const machine_layouts& machine_state::layouts_of(std::uint32_t ver
     if (const auto known = layouts_->find(version); known != layouts_->end()) return known->second;
     layouts_by_version more = *layouts_;
     more[version] = kind_.layouts ? kind_.layouts(version) : machine_layouts{};
+    more[version].is_newest = version == kind_.version;
     layouts_ = std::make_shared<const layouts_by_version>(std::move(more));
     return layouts_->at(version);
 }

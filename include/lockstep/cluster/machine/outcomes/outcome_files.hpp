@@ -27,9 +27,7 @@ class outcome_files {
 public:
     static constexpr std::uint64_t file_bytes_max = 4 << 20;  ///< the record that exceeds it is the last of its file
 
-    /// With `buffer_bytes`, records wait for that many bytes or for flush(), and no file stays open.
-    outcome_files(FileSystem& fs, std::string directory, std::size_t buffer_bytes = 0)
-        : fs_(fs), directory_(std::move(directory)), buffer_bytes_(buffer_bytes) {}
+    outcome_files(FileSystem& fs, std::string directory) : fs_(fs), directory_(std::move(directory)) {}
 
     /// Call this or discard() first. Writes nothing. Fails only for a shortage, or if the directory cannot be listed.
     result<> read(outcome_format::reader& into) {
@@ -53,18 +51,22 @@ public:
 
     void append(const outcome_record& record) {
         if (size_ >= file_bytes_max) end_file();
-        if (record.layouts && record.layouts != layouts_) outcome_format::append(buffer_, *record.layouts);
-        layouts_ = record.layouts;
-        outcome_format::append(buffer_, record);
-        highest_ = std::max(highest_, record.at.index);
-        if (buffer_.size() >= buffer_bytes_) flush();
-    }
-    void flush(bool syncs = false) {
-        if (buffer_.empty() && !(syncs && size_ != 0)) return;
-        const bool is_written = write(syncs).has_value();
         buffer_.clear();
-        if (buffer_bytes_ != 0) file_.reset();
-        if (!is_written) layouts_.reset();
+        if (record.layouts && record.layouts != layouts_) outcome_format::append(buffer_, *record.layouts);
+        outcome_format::append(buffer_, record);
+        if (!open()) return;
+        log_index& highest = files_[number_];
+        highest = std::max(highest, record.at.index);
+        if (!fs_.write_at(*file_, size_, buffer_)) return;  // the next record replaces what this one has left
+        size_ += buffer_.size();
+        layouts_ = record.layouts;
+    }
+    /// Frees the descriptor until the next record.
+    void close() noexcept { file_.reset(); }
+    /// Makes the records of the last file durable.
+    void sync() {
+        if (size_ == 0 || !open() || !fs_.sync_data(*file_)) return;
+        if (auto place = fs_.open_directory(directory_)) (void)fs_.sync_directory(*place);
     }
 
     /// Removes the files that a snapshot at this index covers. The newest one stays, since it has the layouts.
@@ -108,29 +110,15 @@ private:
         return bytes;
     }
 
-    /// After an error, the next write replaces what this one has left.
-    result<> write(bool syncs) {
-        std::optional<directory> place;
-        if (!file_ || syncs) {
-            auto opened = fs_.open_directory(directory_);
-            if (!opened) return opened.error();
-            place.emplace(std::move(*opened));
-        }
-        if (!file_) {
-            auto opened = fs_.open_file(*place, name_of(number_), open_mode::create_or_open, 0600);
-            if (!opened) return opened.error();
-            file_.emplace(std::move(*opened));
-        }
-        files_[number_] = highest_;
-        LOCKSTEP_TRY(fs_.write_at(*file_, size_, buffer_));
-        size_ += buffer_.size();
-        if (!syncs) return {};
-        LOCKSTEP_TRY(fs_.sync_data(*file_));
-        return fs_.sync_directory(*place);
+    bool open() {
+        if (file_) return true;
+        auto place = fs_.open_directory(directory_);
+        auto opened = place ? fs_.open_file(*place, name_of(number_), open_mode::create_or_open, 0600) : place.error();
+        if (opened) file_.emplace(std::move(*opened));
+        return file_.has_value();
     }
 
     void end_file() {
-        flush();
         if (std::exchange(size_, 0) != 0) ++number_;
         file_.reset();
         layouts_.reset();
@@ -138,14 +126,12 @@ private:
 
     FileSystem& fs_;
     const std::string directory_;
-    const std::size_t buffer_bytes_;
     std::map<std::uint64_t, log_index> files_;  ///< by number, with the highest index in each
     // The file that gets the next record.
     std::uint64_t number_ = 1;
     std::optional<typename FileSystem::file> file_;
     std::uint64_t size_ = 0;
-    std::shared_ptr<const layouts_by_version> layouts_;  ///< the last ones in it
-    log_index highest_;
+    shared_layouts layouts_;  ///< the last ones in it
     byte_buffer buffer_;
 };
 

@@ -1,11 +1,11 @@
 // Records the outcomes of a node's entries, and decides when its state is hashed:
 //
 //   after each batch    if the state is small
-//   at rest             so that the next start can check the last commands
+//   at rest             so that the next start can check the last commands; under load, every few seconds
 //   at a state mark     on all members, which compare their hashes
 //   at a stop
 //
-// A state that is not small is copied as for a snapshot, and hashed on another lane.
+// The state is copied as for a snapshot. Unless it is small, the copy is hashed on another lane.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -14,6 +14,7 @@
 #include <lockstep/cluster/machine/outcomes/outcome_files.hpp>
 #include <lockstep/concepts/runtime.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <memory>
@@ -34,6 +35,7 @@ public:
     static constexpr std::size_t small_bytes_max = 2048;
     static constexpr duration small_time_max = std::chrono::milliseconds(2);
     static constexpr duration rest_after = std::chrono::milliseconds(100);
+    static constexpr duration print_after_max = std::chrono::seconds(5);
 
     /// `hashed` gets the hash of the state at a state mark.
     outcome_keeper(applied_machine<Member, Runtime>& machine, Runtime& rt, files_type files,
@@ -63,6 +65,7 @@ public:
         const time_point now = rt_.now();
         budget_->for_restarts.spend(batch.print_time, now);
         rest_at_ = now + rest_after;
+        print_at_ = std::min(print_at_, now + print_after_max);
         has_applied_ = true;
         if (batch.ends_at_state_mark) print(/*is_for_mark=*/true, may_copy && budget_->for_marks.allows(now));
     }
@@ -75,11 +78,13 @@ public:
         const time_point now = rt_.now();
         if (now >= rest_at_) {
             rest_at_ = never;
-            owes_print_ = true;
-            on_lane([](lane_part& lane) { lane.files.flush(); });
+            print_at_ = now;
+            on_lane([](lane_part& lane) { lane.files.close(); });
         }
-        const bool rests = rest_at_ == never && machine_.is_idle() && may_copy && !holds_copy_;
-        if (!rests || !budget_->for_restarts.allows(now) || !std::exchange(owes_print_, false)) return;
+        // Behind a long job, the copy would be announced for long, and keep snapshots from beginning.
+        const bool is_free = may_copy && !holds_copy_ && machine_.busy_time() < rest_after;
+        if (now < print_at_ || !is_free || !budget_->for_restarts.allows(now)) return;
+        print_at_ = never;
         print(/*is_for_mark=*/false, /*may_copy=*/true);
     }
 
@@ -87,7 +92,8 @@ public:
     void finish(const machine_state* state) {
         if (state && has_applied_ && lane_->lacks_print(*state))
             lane_->add({state->position(), {}, state->print(), state->layouts()}, state->changed_at());
-        lane_->files.flush(/*syncs=*/true);
+        lane_->files.sync();
+        lane_->files.close();
     }
 
 private:
@@ -101,11 +107,14 @@ private:
     struct lane_part {
         files_type files;
         log_index printed{};  ///< the last change that a print covers
+        std::uint64_t loaded_bytes = 0;
         bool is_small = true;
 
         bool lacks_print(const machine_state& state) const { return state.changed_at() > printed; }
 
         std::optional<state_print> print_if_small(const machine_state& state, duration& cost) {
+            if (std::exchange(loaded_bytes, state.loaded_bytes()) != state.loaded_bytes())
+                is_small = loaded_bytes <= small_bytes_max;
             if (!is_small) return std::nullopt;
             const time_point begin = job_clock();
             std::optional<state_print> made = state.print(small_bytes_max);
@@ -118,9 +127,8 @@ private:
         }
         void add(const outcome_record& record, log_index changed_at) {
             printed = std::max(printed, changed_at);
-            if (!record.state) return;
-            files.append(record);
-            files.flush();
+            if (record.state) files.append(record);
+            files.close();
         }
     };
 
@@ -146,9 +154,9 @@ private:
     void print(bool is_for_mark, bool may_copy) {
         may_copy = may_copy && !std::exchange(holds_copy_, true);
         auto begin = [lane = lane_, at = machine_.applied(), is_for_mark, may_copy](const machine_state& state) {
-            printing p{{at, {}, {}, state.layouts()}, state.changed_at(), state.stored().loaded};
-            p.is_compared = is_for_mark && state.compares_hashes();
-            if (state.position() != at || !(p.is_compared || lane->lacks_print(state))) return p;
+            printing p{{state.position(), {}, {}, state.layouts()}, state.changed_at(), state.stored().loaded};
+            p.is_compared = is_for_mark && state.position() == at && state.compares_hashes();
+            if (!p.is_compared && !lane->lacks_print(state)) return p;
             p.record.state = lane->print_if_small(state, p.cost);
             if (p.record.state) lane->add(p.record, p.changed_at);
             if (p.record.state || !may_copy) return p;
@@ -198,8 +206,8 @@ private:
     hash_handler hashed_;
     log_index dropped_;  ///< the snapshot whose files were removed
     time_point rest_at_ = never;
+    time_point print_at_ = never;
     bool has_applied_ = false;  ///< a refused start writes nothing
-    bool owes_print_ = false;
     bool holds_copy_ = false;
     lifetime alive_;
 };

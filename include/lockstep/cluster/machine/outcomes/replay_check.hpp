@@ -8,6 +8,7 @@
 #include <lockstep/cluster/member/start/new_cluster.hpp>
 
 #include <cstdint>
+#include <iterator>
 #include <string>
 #include <utility>
 
@@ -37,10 +38,12 @@ public:
             if (read) compare(state, e.index);
         });
         if (!read) failure = {read.error(), unreadable_entry_text(e.index, read.error())};
-        else if (const std::string retyped = retyped_command(state, state.command_version()); !retyped.empty())
+        else if (const std::string retyped = retyped_command(state, layouts_at(e.index), state.command_version());
+                 !retyped.empty())
             failure = changed_type(retyped + ", so " + entry_text(e.index) + " would be misread");
         else if (failure.code)
-            failure = changed_rule("it fails at " + entry_text(e.index) + " (" + failure.detail + ")");
+            failure.detail = "the machine cannot repeat the past: it fails at " + entry_text(e.index) + " (" +
+                             failure.detail + "). If the program has changed, start the former one";
         else if (!difference_.empty()) failure = changed_rule(difference_);
         if (failure.code) state.give_up();
         return failure;
@@ -50,11 +53,11 @@ public:
     /// so its types must not change even if this node has stored none.
     storage_error finish(machine_state& state) const {
         const std::uint32_t version = state.version_reached();
-        if (!knows(state, version)) return {};
+        if (!knows(state, recorded_.layouts, version)) return {};
         const machine_layouts &stored = recorded_.layouts.at(version), &own = state.layouts_of(version);
-        std::string retyped = retyped_command(state, version);
+        std::string retyped = retyped_command(state, recorded_.layouts, version);
         if (retyped.empty()) retyped = retyped_text("state", version, stored.state, own.state);
-        if (retyped.empty() && version == state.version())
+        if (retyped.empty() && stored.is_newest && own.is_newest)
             retyped = retyped_text("answer", version, stored.answer, own.answer);
         if (retyped.empty()) return {};
         state.give_up();
@@ -66,22 +69,29 @@ private:
         return "entry " + std::to_string(index.value) + " of the Raft log";
     }
 
-    bool knows(const machine_state& state, std::uint32_t version) const {
-        return version <= state.version() && recorded_.layouts.contains(version);
+    /// Those of the program that has recorded this entry.
+    const layouts_by_version& layouts_at(log_index index) const {
+        const auto next = recorded_.layouts_from.upper_bound(index);
+        return next == recorded_.layouts_from.begin() ? recorded_.layouts : *std::prev(next)->second;
     }
 
-    std::string retyped_command(const machine_state& state, std::uint32_t version) const {
-        if (!knows(state, version)) return {};
-        return retyped_text("command", version, recorded_.layouts.at(version).command,
-                            state.layouts_of(version).command);
+    static bool knows(const machine_state& state, const layouts_by_version& recorded, std::uint32_t version) {
+        return version <= state.version() && recorded.contains(version);
+    }
+
+    static std::string retyped_command(const machine_state& state, const layouts_by_version& recorded,
+                                       std::uint32_t version) {
+        if (!knows(state, recorded, version)) return {};
+        return retyped_text("command", version, recorded.at(version).command, state.layouts_of(version).command);
     }
 
     /// Whether this program writes such a value as the recorded one did. A newer one may have dropped the old form.
-    bool writes_alike(const machine_state& state, type_layout machine_layouts::* part) const {
+    static bool writes_alike(const machine_state& state, const layouts_by_version& recorded,
+                             type_layout machine_layouts::* part) {
         const std::uint32_t version = state.version_reached();
-        if (!knows(state, version)) return false;
-        const type_layout &stored = recorded_.layouts.at(version).*part, &own = state.layouts_of(version).*part;
-        return stored == own || (version == state.version() && layout_difference(stored, own).empty());
+        if (!knows(state, recorded, version)) return false;
+        const type_layout &stored = recorded.at(version).*part, &own = state.layouts_of(version).*part;
+        return stored == own || layout_difference(stored, own).empty();
     }
 
     void compare(const machine_state& state, log_index index) {
@@ -89,14 +99,14 @@ private:
         if (before != now && before != entry_outcome::unknown && now != entry_outcome::unknown) {
             if (before == entry_outcome::timer || now == entry_outcome::timer)
                 difference_ = "its timers differ at " + entry_text(index);
-            else if (writes_alike(state, &machine_layouts::answer))
+            else if (writes_alike(state, layouts_at(index), &machine_layouts::answer))
                 difference_ = "it gives another answer to " + entry_text(index);
         }
         const auto print = recorded_.states.find(index);
-        if (!difference_.empty() || print == recorded_.states.end() || !writes_alike(state, &machine_layouts::state))
-            return;
+        if (!difference_.empty() || print == recorded_.states.end()) return;
+        if (!writes_alike(state, *print->second.layouts, &machine_layouts::state)) return;
         const log_index first = std::exchange(same_until_, index) + 1;
-        if (!states_differ(print->second, state.print().value_or(state_print{}))) return;
+        if (!states_differ(*print->second.state, state.print().value_or(state_print{}))) return;
         difference_ = "it has another state after " + entry_text(index);
         if (first != index) difference_ += " (the first difference is at " + std::to_string(first.value) + " or later)";
     }

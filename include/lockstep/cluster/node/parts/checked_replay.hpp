@@ -35,7 +35,9 @@ public:
         with_ = std::move(with);
         last_kept_ = last_kept;
         ready_ = std::move(ready);
-        // What a node has recorded before it was outvoted is the wrong past.
+        // What a node has recorded before it was outvoted is the wrong past. With a snapshot, its start is refused.
+        if (with_.verdict.outvoted && with_.verdict.remedy.empty() && with_.snapshot.index != log_index{})
+            return go_on();
         auto job = [from = std::move(files), is_wrong = with_.verdict.outvoted.has_value(), first = machine_.applied(),
                     log = member_.log().opened()](machine_state&) -> result<recorded_outcomes> {
             outcome_format::reader all = outcome_reader_for(log, first);

@@ -38,7 +38,6 @@ struct machine_tuning {
 
     bool offers_rewind = true;  ///< the message of a failed machine advises `found_anew_at`
 
-    std::size_t outcome_buffer_bytes = 0;    ///< as in outcome_files
     std::shared_ptr<hash_budget> hashing{};  ///< if null, the node has a budget of its own
 };
 
