@@ -27,7 +27,7 @@ class outcome_files {
 public:
     static constexpr std::uint64_t file_bytes_max = 4 << 20;  ///< the record that exceeds it is the last of its file
 
-    outcome_files(FileSystem& fs, std::string directory) : fs_(fs), directory_(std::move(directory)) {}
+    outcome_files(FileSystem& fs, std::string path) : fs_(fs), directory_(std::move(path)) {}
 
     /// Call this or discard() first. Writes nothing. Fails only for a shortage, or if the directory cannot be listed.
     result<> read(outcome_format::reader& into) {
