@@ -3,6 +3,7 @@
 #include <lockstep/cluster/machine/shape_archive.hpp>
 
 #include <tests/catch.hpp>
+#include <tests/machine/versioned_page.hpp>
 
 #include <cereal/types/array.hpp>
 #include <cereal/types/chrono.hpp>
@@ -91,14 +92,6 @@ struct tree {
     std::vector<tree> children;
     void serialize(auto& ar) { ar(value, children); }
 };
-template <int>
-struct with_class_version {
-    int first = 0, second = 0;
-    void serialize(auto& ar, std::uint32_t version) {
-        ar(first);
-        if (version >= 1) ar(second);
-    }
-};
 template <class First>
 struct endless {
     First first{};
@@ -110,8 +103,6 @@ struct endless {
 };
 
 }  // namespace
-
-CEREAL_CLASS_VERSION(with_class_version<1>, 1)
 
 TEST_CASE("a layout names each field that is written") {
     CHECK(layout<many_kinds>() == "i64 list(string f64) maybe(u8) one_of(|i64|f32 bool) duration<1/1000>(i64) "
@@ -159,7 +150,7 @@ TEST_CASE("what the walk cannot be sure of is not compared") {
     CHECK(difference<own_loop, std::vector<int>>() == "");
     CHECK(difference<int, never_zero>() == "");
     CHECK(difference<for_two_archives, int>() == "");
-    CHECK(difference<with_class_version<0>, with_class_version<1>>() == "");
+    CHECK(difference<versioned_page<0>, versioned_page<1>>() == "");
 }
 
 TEST_CASE("a long layout is compared up to its cut") {
