@@ -100,10 +100,12 @@ TEST_CASE("a node with a damaged snapshot founds no cluster, and an interrupted 
     stop_and_damage(n, 3);
     cluster_options anew = n.options(3);
     anew.found_anew = "rescue";
+    n.destroy(2);  // a running majority would be another reason
     auto refused = n.make(anew);
     CHECK(error_of(refused->async_start(use_future)) == errc::corrupt);
     CHECK_THAT(refused->failure(), Contains("Use `found_anew` on another member"));
     refused.reset();
+    lines_of(n.start(2));
 
     save_gate.close();
     n.start(3);
