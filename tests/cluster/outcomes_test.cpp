@@ -80,6 +80,10 @@ struct totalled_orders : orders<> {
     }
 };
 
+struct shouting_diary : diary<> {
+    answer apply(const command& line) { return diary::apply(line + "!"); }
+};
+
 struct stamps {
     using command = long;
     using answer = bool;
@@ -226,6 +230,20 @@ TEST_CASE("nodes whose states differ tell so, although their answers agree") {
     }
     CHECK(small.reports_soon("differ at log index"));
     CHECK(large.reports_soon("differ at log index"));
+}
+
+TEST_CASE("a node that saves a snapshot at a state mark compares its state afterwards") {
+    nodes n(2);
+    const auto sound = n.started<diary<>>(n.options(1));
+    const auto odd = n.started<shouting_diary>(n.options(2));
+    get(odd->async_apply(std::string(10'000, 'a'), use_future));
+    save_gate.close();
+    auto saved = odd->async_snapshot(use_future);
+    save_gate.await_visitors(1);
+    std::this_thread::sleep_for(12s);  // the state mark comes 10 s after the command
+    CHECK_FALSE(n.reported("differ at log index"));
+    save_gate.open();
+    CHECK(n.reports_soon("differ at log index"));
 }
 
 TEST_CASE("another command under a used request number is an error, also after a snapshot") {

@@ -16,7 +16,7 @@ enum class report_kind : std::uint8_t {
     lost_commits,     ///< this node has stopped, because it has commits that its cluster has lost
 };
 
-/// A message of a node. The library never logs, but passes each report to the report handler. After a `fatal` one, the
+/// A message of a node. The library passes each report to the report handler. After a `fatal` one, the
 /// node has stopped for good.
 struct report {
     enum class level : std::uint8_t { debug, info, warning, error, fatal };

@@ -23,6 +23,7 @@
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/raft/entry.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <memory>
@@ -118,6 +119,10 @@ public:
     std::uint32_t command_version() const noexcept { return command_version_; }  ///< 0 if it had no command
     /// The last entry that has reached the user's machine since it was made or loaded; 0 if there is none.
     log_index changed_at() const noexcept { return changed_at_; }
+    /// Whether the state and its version are still those of this entry, which has been applied.
+    bool is_unchanged_since(log_index entry) const noexcept {
+        return std::max({changed_at_, loaded_, version_reached_at_}) <= entry;
+    }
     /// The size of the user's machine in the snapshot that it was loaded from; 0 if there is none.
     std::uint64_t loaded_bytes() const noexcept { return loaded_bytes_; }
     /// Whether the members compare hashes of this state. Those of another version may write it differently.
@@ -229,6 +234,7 @@ private:
     entry_outcome outcome_ = entry_outcome::nothing;
     std::uint32_t command_version_ = 0;
     log_index changed_at_;
+    log_index version_reached_at_;
     std::uint64_t loaded_bytes_ = 0;
     bool has_unhashed_ = false;   ///< changes since the last state mark
     std::vector<bool> replayed_;  ///< for each entry that replay() has applied, newest last: whether it had a command

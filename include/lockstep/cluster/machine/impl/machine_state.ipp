@@ -340,6 +340,7 @@ LOCKSTEP_DECL result<> machine_state::apply_entry(const raft::entry& e, node_id 
     const detail::cursor_floor cursors(first_cursor_in(e.term), detail::cursor_floor::use::applying);
     outcome_ = entry_outcome::nothing;
     command_version_ = 0;
+    const std::uint32_t version_before = version_reached();
     if (e.kind == raft::entry_kind::configuration) LOCKSTEP_TRY(apply_configuration(e));
     const bool has_mark = e.kind == raft::entry_kind::command && is_mark(e.data.view());
     if (has_mark) {
@@ -361,6 +362,7 @@ LOCKSTEP_DECL result<> machine_state::apply_entry(const raft::entry& e, node_id 
         }
     }
     if (has_mark || e.index.value % digest_interval_ == 0) end_window(out);
+    if (version_reached() != version_before) version_reached_at_ = e.index;
     at_ = {e.index, e.term};
     return {};
 }

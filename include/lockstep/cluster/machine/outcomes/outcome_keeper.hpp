@@ -2,7 +2,7 @@
 //
 //   after each batch    if the state is small
 //   at rest             so that the next start can check the last commands; under load, every few seconds
-//   at a state mark     on all members, which compare their hashes
+//   at a state mark     on all members, which compare their hashes; a busy one does it later, unless a command comes
 //   at a stop
 //
 // The state is copied as for a snapshot. Unless it is small, the copy is hashed on another lane.
@@ -67,7 +67,7 @@ public:
         rest_at_ = now + rest_after;
         print_at_ = std::min(print_at_, now + print_after_max);
         has_applied_ = true;
-        if (batch.ends_at_state_mark) print(/*is_for_mark=*/true, may_copy && budget_->for_marks.allows(now));
+        if (batch.ends_at_state_mark) print(machine_.applied().index, may_copy && budget_->for_marks.allows(now));
     }
 
     void turn(bool may_copy) {
@@ -83,9 +83,11 @@ public:
         }
         // Behind a long job, the copy would be announced for long, and keep snapshots from beginning.
         const bool is_free = may_copy && !holds_copy_ && machine_.busy_time() < rest_after;
-        if (now < print_at_ || !is_free || !budget_->for_restarts.allows(now)) return;
+        if (!is_free) return;
+        if (owed_mark_ && budget_->for_marks.allows(now)) return print(owed_mark_, /*may_copy=*/true);
+        if (now < print_at_ || !budget_->for_restarts.allows(now)) return;
         print_at_ = never;
-        print(/*is_for_mark=*/false, /*may_copy=*/true);
+        print(std::nullopt, /*may_copy=*/true);
     }
 
     /// Blocking. Precondition: the node has stopped, and no background job runs.
@@ -137,7 +139,7 @@ private:
         outcome_record record{};
         log_index changed_at{};
         log_index loaded{};
-        bool is_compared = false;  ///< with the other members
+        std::optional<log_index> mark{};  ///< set if the members compare this print
         frozen_print rest{};
         duration cost{};
         std::uint64_t bytes = 0;
@@ -151,12 +153,13 @@ private:
         machine_.run(std::move(job), [](bool) {});
     }
 
-    void print(bool is_for_mark, bool may_copy) {
+    void print(std::optional<log_index> mark, bool may_copy) {
+        if (mark) owed_mark_.reset();
         may_copy = may_copy && !std::exchange(holds_copy_, true);
-        auto begin = [lane = lane_, at = machine_.applied(), is_for_mark, may_copy](const machine_state& state) {
+        auto begin = [lane = lane_, mark, may_copy](const machine_state& state) {
             printing p{{state.position(), {}, {}, state.layouts()}, state.changed_at(), state.stored().loaded};
-            p.is_compared = is_for_mark && state.position() == at && state.compares_hashes();
-            if (!p.is_compared && !lane->lacks_print(state)) return p;
+            if (mark && state.compares_hashes() && state.is_unchanged_since(*mark)) p.mark = mark;
+            if (!p.mark && !lane->lacks_print(state)) return p;
             p.record.state = lane->print_if_small(state, p.cost);
             if (p.record.state) lane->add(p.record, p.changed_at);
             if (p.record.state || !may_copy) return p;
@@ -168,6 +171,7 @@ private:
         machine_.run(std::move(begin), [this, may_copy](printing p) {
             if (p.rest) return hash_copy(std::move(p));
             if (may_copy) holds_copy_ = false;
+            else if (p.mark && !p.record.state) owed_mark_ = p.mark;
             printed(p);
         });
     }
@@ -192,11 +196,11 @@ private:
 
     void printed(const printing& p) {
         const time_point now = rt_.now();
-        if (!p.is_compared) return budget_->for_restarts.spend(p.cost, now);
+        if (!p.mark) return budget_->for_restarts.spend(p.cost, now);
         budget_->for_marks.spend(p.cost, now);
         budget_->for_asking.spend(p.cost, now);
         if (const std::optional<state_hash> hash = p.record.state.value_or(state_print{}).hash)
-            hashed_({p.record.at.index, hash->values ^ hash->order, p.loaded, hash});
+            hashed_({*p.mark, hash->values ^ hash->order, p.loaded, hash});
     }
 
     applied_machine<Member, Runtime>& machine_;
@@ -204,7 +208,8 @@ private:
     std::shared_ptr<lane_part> lane_;
     std::shared_ptr<hash_budget> budget_;
     hash_handler hashed_;
-    log_index dropped_;  ///< the snapshot whose files were removed
+    log_index dropped_;                   ///< the snapshot whose files were removed
+    std::optional<log_index> owed_mark_;  ///< a state mark at which this node could not copy its state
     time_point rest_at_ = never;
     time_point print_at_ = never;
     bool has_applied_ = false;  ///< a refused start writes nothing
