@@ -20,7 +20,7 @@ public:
     follower_commit(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void started(node_id node, log_position snapshot) override {
-        log_index told = nodes_[node].told;
+        log_index told = known_to(node);
         if (const auto backup = backups_.extract(node)) {
             noted_[node] = backup.mapped();
             told = {};
@@ -33,8 +33,13 @@ public:
         backups_[node] = ever_known_[node] = std::max(ever_known_[node], known_to(node));
         applied_.erase(node);
     }
-    /// The commit index that the node's state may record now.
-    log_index known_to(node_id node) { return std::max(nodes_[node].told, applied_[node]); }
+    /// The commit index that the node's state may record now. A leader records an entry's outcome before it tells
+    /// anybody that the entry is committed.
+    log_index known_to(node_id node) {
+        const log_index known = std::max(nodes_[node].told, applied_[node]);
+        if (!nodes_[node].led) return known;
+        return std::max(known, std::min(record_.committed().index, record_.log(node).last()));
+    }
     /// `known` is the value of known_to() at the time of the backup.
     void restored(node_id node, log_index known) { backups_[node] = known; }
 

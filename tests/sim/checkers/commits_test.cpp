@@ -119,6 +119,21 @@ TEST_CASE("a follower may apply entries only up to the commit index that it rece
     CHECK(b.failed_checker() == "follower_commit");
 }
 
+TEST_CASE("a restarted leader may apply what was committed, and no more") {
+    consensus_bench<follower_commit> b;
+    b.seen.started(n1, {});
+    b.elect(n1, 1);
+    b.replicate({n1, n2}, 1, 2, 1);
+    b.replicate({n1}, 3, 3, 1);
+    b.carry(n1, n2, 1, raft::heartbeat{log_index(0), 1});
+    b.write(n1, 2, n3);
+    b.seen.started(n1, {});
+    apply(b, n1, entry_at(2, 1));
+    CHECK(b.verdict().empty());
+    apply(b, n1, entry_at(3, 1));
+    CHECK(b.verdict() == "node 1 applied beyond its known commit index 2, at index 3");
+}
+
 TEST_CASE("a restored follower may apply only what it knew as committed at the time of the backup") {
     consensus_bench<follower_commit> b;
     b.replicate({n2}, 1, 3, 1);
