@@ -11,14 +11,13 @@
 
 #include <lockstep/base/config.hpp>
 #include <lockstep/base/result.hpp>
+#include <lockstep/os/path_rights.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
 #include <cstdint>
 #include <filesystem>
 #include <string>
 #include <string_view>
-
-#include <sys/types.h>
 
 namespace lockstep::state_place {
 
@@ -41,15 +40,15 @@ struct found_state {
     std::string directory;
     std::string state{};  ///< empty if unknown
     std::string original{};
-    ::uid_t user = 0;  ///< the node's user, by the owners of its directories
-    bool serves_users =
-        false;  ///< with `unreadable`: the node serves a group of users, of which this user may be a member
+    os::user_number user = 0;  ///< the node's user, by the owners of its directories
+    /// With `unreadable`: the node serves a group of users, of which this user may be a member.
+    bool serves_users = false;
 
     bool is_usable() const { return kind == what::inside || kind == what::apart; }
 };
 
 /// Whether this is the mode that `.lockstep` has if its node serves a group of users.
-constexpr bool is_open_to_users(::mode_t mode) { return (mode & 07) == 01; }
+constexpr bool is_open_to_users(std::uint32_t mode) { return (mode & 07) == 01; }
 
 /// Opens a directory of any user. Needs no permission to list it.
 LOCKSTEP_DECL result<os::posix_file_system::directory> enter(const fs::path& place);
@@ -66,7 +65,7 @@ LOCKSTEP_DECL bool holds_key(const fs::path& place);
 /// Whether the system's unit has made this directory.
 LOCKSTEP_DECL bool is_service_state(const fs::path& place);
 /// The owner of a directory. On a file system that keeps no owners, it is this user.
-LOCKSTEP_DECL result<::uid_t> owner_of(const fs::path& place);
+LOCKSTEP_DECL result<os::user_number> owner_of(const fs::path& place);
 
 LOCKSTEP_DECL found_state find_state(const std::string& directory);
 

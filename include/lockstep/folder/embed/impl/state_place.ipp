@@ -6,21 +6,14 @@
 #include <lockstep/folder/mirror/local/root.hpp>
 #include <lockstep/folder/node/state/known_root.hpp>
 #include <lockstep/os/admin_socket.hpp>
-#include <lockstep/os/file_error.hpp>
 #include <lockstep/os/trusted_path.hpp>
 
 #include <algorithm>
 #include <cctype>
-#include <cerrno>
 #include <climits>
 #include <cstdlib>
 #include <system_error>
 #include <utility>
-
-#include <fcntl.h>
-#include <pwd.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 namespace lockstep::state_place {
 
@@ -35,9 +28,8 @@ LOCKSTEP_DECL result<os::posix_file_system::directory> enter(const fs::path& pla
 
 LOCKSTEP_DECL fs::path control_of(const fs::path& directory) { return directory / sync::control_directory; }
 
-/// access() would ignore the capabilities of a service.
-LOCKSTEP_DECL bool is_there(const fs::path& path) { return ::faccessat(AT_FDCWD, path.c_str(), F_OK, AT_EACCESS) == 0; }
-LOCKSTEP_DECL bool is_forbidden(const fs::path& path) { return !is_there(path / ".") && errno == EACCES; }
+LOCKSTEP_DECL bool is_there(const fs::path& path) { return os::may_use(path, os::path_use::see); }
+LOCKSTEP_DECL bool is_forbidden(const fs::path& path) { return os::is_denied(path / ".", os::path_use::see); }
 LOCKSTEP_DECL bool holds_file(const fs::path& place, const char* name) {
     return !place.empty() && (is_there(place / name) || is_there(place / "rescued" / name));
 }
@@ -51,9 +43,9 @@ LOCKSTEP_DECL fs::path states_home() {
     const auto is_absolute = [](const char* path) { return path && *path == '/'; };
     if (const char* const given = std::getenv("XDG_STATE_HOME"); is_absolute(given))
         return fs::path(given) / "lockstep";
-    const char* home = std::getenv("HOME");
-    if (const auto* const user = is_absolute(home) ? nullptr : ::getpwuid(::geteuid())) home = user->pw_dir;
-    return is_absolute(home) ? fs::path(home) / ".local/state/lockstep" : fs::path();
+    const char* const given_home = std::getenv("HOME");
+    const fs::path home = is_absolute(given_home) ? given_home : os::home_of(os::this_user());
+    return home.is_absolute() ? home / ".local/state/lockstep" : fs::path();
 }
 
 /// Reads a file that holds an absolute path and a newline. Empty for any other file.
@@ -104,8 +96,8 @@ inline bool knows_root(const fs::path& state, const std::string& directory) {
 }
 
 inline bool is_placed_by_root(const fs::path& state) {
-    struct ::stat parent{};
-    return ::stat((state / "..").c_str(), &parent) == 0 && parent.st_uid == 0 && (parent.st_mode & others_write) == 0;
+    const auto parent = os::rights_of(state / "..");
+    return parent && parent->owner == 0 && (parent->mode & others_write) == 0;
 }
 
 /// Decides whether the state that a `.lockstep` of `found.user` names belongs to it, and whose node it is.
@@ -123,14 +115,11 @@ inline found_state with_state_owner(found_state found) {
 
 /// Whether the directory's node has a socket for users, and this user cannot reach the one for admins.
 inline bool is_only_for_users(const std::string& directory) {
-    const auto is_denied = [](const fs::path& path, int access) {
-        return ::faccessat(AT_FDCWD, path.c_str(), access, AT_EACCESS) != 0 && errno == EACCES;
-    };
     const fs::path control = control_of(directory);
-    if (struct ::stat found{}; ::lstat(control.c_str(), &found) != 0 || !is_open_to_users(found.st_mode)) return false;
-    if (is_denied(control / "state-path", R_OK)) return true;
+    if (const auto found = os::rights_of(control); !found || !is_open_to_users(found->mode)) return false;
+    if (os::is_denied(control / "state-path", os::path_use::read)) return true;
     const std::string named = named_state(directory);
-    return is_denied((named.empty() ? control : fs::path(named)) / admin_socket::name, W_OK);
+    return os::is_denied((named.empty() ? control : fs::path(named)) / admin_socket::name, os::path_use::write);
 }
 
 /// What the directory's `.lockstep` says. A file or a link of that name says nothing.
@@ -161,13 +150,13 @@ LOCKSTEP_DECL bool is_service_state(const fs::path& place) { return place.parent
 
 LOCKSTEP_DECL bool holds_key(const fs::path& place) { return holds_file(place, "key"); }
 
-LOCKSTEP_DECL result<::uid_t> owner_of(const fs::path& place) {
+LOCKSTEP_DECL result<os::user_number> owner_of(const fs::path& place) {
     const auto entered = enter(place);
     if (!entered) return entered.error();
-    struct ::stat found{};
-    if (::fstat(entered->native_handle(), &found) != 0) return os::file_error(errno);
-    if (os::is_self_or_root(found.st_uid)) return found.st_uid;
-    return os::posix_file_system().keep_private(*entered, "", 0) ? ::geteuid() : found.st_uid;
+    const auto found = os::rights_of(entered->native_handle());
+    if (!found) return found.error();
+    if (os::is_self_or_root(found->owner)) return found->owner;
+    return os::posix_file_system().keep_private(*entered, "", 0) ? os::this_user() : found->owner;
 }
 
 LOCKSTEP_DECL found_state find_state(const std::string& directory) {
