@@ -84,6 +84,18 @@ bool folder_may_include(std::string_view path, std::string_view include) {
     return true;
 }
 
+/// Whether a file may use a name or header that has no fixed order, because no run sees that order.
+bool is_excused(std::string_view path, std::string_view name) {
+    constexpr std::string_view machine = "include/lockstep/cluster/machine/";
+    // The archives load a user's hash tables, and one release of a simulated machine has one.
+    if (name.starts_with("unordered_"))
+        return path == std::string(machine) + "archives.hpp" || path == "sim/user_machine/word_lists.cpp";
+    // These only ask whether a value lies within a user's object, or was seen before.
+    static const names address_users = {"layout_notes.hpp", "state_hasher.hpp", "members/"};
+    return (name == "uintptr_t" || name.contains("const void*")) && path.starts_with(machine) &&
+           starts_with_any(path.substr(machine.size()), address_users);
+}
+
 struct banned_name {
     std::regex pattern;
     const char* why;
@@ -356,7 +368,8 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
         } else if (is_operating_system(include)) {
             if (area != "os" && area != "commands" && path != real_process_user && path != real_signal_user)
                 complain(include, "only os/ speaks to the operating system");
-        } else if (rule.deterministic && path != real_time_user && refused_headers.contains(include)) {
+        } else if (rule.deterministic && path != real_time_user && refused_headers.contains(include) &&
+                   !is_excused(path, include)) {
             complain(include, "runs in the simulator, which has one thread and one order");
         }
     }
@@ -370,6 +383,7 @@ std::vector<std::string> check_names(std::string_view path, std::string_view tex
     const std::string code = without_comments_and_literals(text);
     for (const auto& banned : banned_names()) {
         for (std::sregex_iterator match(code.begin(), code.end(), banned.pattern), end; match != end; ++match) {
+            if (is_excused(path, match->str())) continue;
             const auto line = line_at(code, static_cast<std::size_t>(match->position()));
             const auto where = std::string(path) + ':' + std::to_string(line);
             complaints.push_back(where + ": " + match->str() + ": " + banned.why);
