@@ -117,8 +117,8 @@ TEST_CASE("the check of a directory accepts the same past, and refuses another o
     nodes n(1);
     take_orders<till<100>>(n);
     const auto before = files_in(n.directory(1));
-    CHECK(failure_of<till<100>>(n.directory(1)) == "");
-    CHECK(failure_of<till<80>>(copy_of(n.directory(1), "-copy")) == "");
+    CHECK_THAT(failure_of<till<100>>(n.directory(1)), Catch::Matchers::Equals(""));
+    CHECK_THAT(failure_of<till<80>>(copy_of(n.directory(1), "-copy")), Catch::Matchers::Equals(""));
 
     const log_index second = index_of(log_reader<till<100>>(n.directory(1)), 70);
     const std::string entry = "entry " + std::to_string(second.value);
@@ -134,14 +134,14 @@ TEST_CASE("the check of a directory applies the entries that have no records") {
     take_orders<till<100>>(n);
     for (const auto& [path, bytes] : files_in(n.directory(1)))
         if (path.filename().string().starts_with("outcomes-")) fs::remove(path);
-    CHECK(failure_of<till<50>>(n.directory(1)) == "");
+    CHECK_THAT(failure_of<till<50>>(n.directory(1)), Catch::Matchers::Equals(""));
     check_failure<throwing_till>(n.directory(1), "this node stops (a new bug)");
 }
 
 TEST_CASE("the check of a directory loads the snapshot") {
     nodes n(1);
     take_orders<till<100>>(n, /*saves=*/true);
-    CHECK(failure_of<till<100>>(n.directory(1)) == "");
+    CHECK_THAT(failure_of<till<100>>(n.directory(1)), Catch::Matchers::Equals(""));
     check_failure<filed_till<100>>(n.directory(1), "cannot be checked");
     check_same_refusal<till<100, true, double>>(n, "has changed the state of version 1");
 }
@@ -149,7 +149,7 @@ TEST_CASE("the check of a directory loads the snapshot") {
 TEST_CASE("the check of a directory refuses a program that is older than the log") {
     nodes n(1);
     get(n.started<diary<2>>(n.options(1))->async_apply("v2", use_future));
-    CHECK(failure_of<diary<2>>(n.directory(1)) == "");
+    CHECK_THAT(failure_of<diary<2>>(n.directory(1)), Catch::Matchers::Equals(""));
     check_failure<diary<1>>(n.directory(1), "has a newer format");
 }
 
@@ -159,7 +159,7 @@ TEST_CASE("the check of an outvoted node's directory ignores its records, and re
     take_orders<till<100>>(n, saves);
     outvote(n.directory(1));
     if (saves) check_failure<till<100>>(n.directory(1), "differs from that of the majority");
-    else CHECK(failure_of<till<50>>(n.directory(1)) == "");
+    else CHECK_THAT(failure_of<till<50>>(n.directory(1)), Catch::Matchers::Equals(""));
 }
 
 TEST_CASE("the check of a directory fails for a path that it cannot check") {
@@ -186,7 +186,7 @@ TEST_CASE("the check of a machine on disk replays the log after its bookmark, on
     fs::rename(older, store);
 
     const auto before = files_in(n.directory(1));
-    CHECK(failure_of<filed_till<100>>(n.directory(1)) == "");
+    CHECK_THAT(failure_of<filed_till<100>>(n.directory(1)), Catch::Matchers::Equals(""));
     check_failure<filed_till<50>>(n.directory(1), "it gives another answer to entry");
     check_failure<till<100>>(n.directory(1), "belongs to a machine on disk");
     CHECK((files_in(n.directory(1)) == before));

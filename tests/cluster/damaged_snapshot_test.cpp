@@ -12,13 +12,13 @@ namespace fs = std::filesystem;
 namespace {
 
 using line_list = std::vector<std::string>;
-const std::string first_line = "a line that will rot";
+constexpr const char* first_line = "a line that will rot";
 
 /// Changes a byte of the snapshot of a stopped node. A second call puts it back.
 void flip_byte(const nodes& n, std::uint64_t id) {
     std::fstream pack(n.directory(id) + "/chunks/pack-0000000000000001", std::ios::in | std::ios::out);
     const std::string bytes(std::istreambuf_iterator<char>(pack), {});
-    const std::size_t at = bytes.find(first_line.substr(1));
+    const std::size_t at = bytes.find(first_line + 1);
     REQUIRE(at != std::string::npos);
     pack.seekp(static_cast<std::streamoff>(at - 1)).put(static_cast<char>(bytes[at - 1] ^ 1));
 }

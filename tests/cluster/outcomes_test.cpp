@@ -243,6 +243,7 @@ TEST_CASE("a node that saves a snapshot at a state mark compares its state after
     std::this_thread::sleep_for(12s);  // the state mark comes 10 s after the command
     CHECK_FALSE(n.reported("differ at log index"));
     save_gate.open();
+    get(std::move(saved));
     CHECK(n.reports_soon("differ at log index"));
 }
 

@@ -99,6 +99,7 @@ TEST_CASE("a report handler may destroy its node") {
     may_destroy.set_value();
     get(destroyed->get_future());
     CHECK(error_of(std::move(stopped)) == errc::machine_failed);
+    CHECK(error_of(std::move(applied)));
 }
 
 TEST_CASE("a future that is asked for on the event loop fails at once") {

@@ -26,8 +26,8 @@ TEST_CASE("the check of a host's directory replays only the group that it is ask
     for (const std::uint64_t id : {1u, 2u}) get(h.at(1, id).async_stop(use_future));
     h.destroy_host(1);
 
-    CHECK(check_directory<diary<>>(h.directory(1), group_id(2)).error_or("") == "");
-    CHECK(check_directory<censored_diary>(h.directory(1), group_id(1)).error_or("") == "");
+    CHECK_THAT(check_directory<diary<>>(h.directory(1), group_id(2)).error_or(""), Catch::Matchers::Equals(""));
+    CHECK_THAT(check_directory<censored_diary>(h.directory(1), group_id(1)).error_or(""), Catch::Matchers::Equals(""));
     const std::string changed = check_directory<censored_diary>(h.directory(1), group_id(2)).error_or("");
     INFO(changed);
     CHECK(changed.contains("it gives another answer to entry"));

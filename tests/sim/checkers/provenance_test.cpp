@@ -68,6 +68,7 @@ struct audited_node : disk_bench {
     folder::command mode(const std::string& path, std::uint32_t bits) const {
         folder::command c = about(operation::set_attributes, path);
         c.mode = bits;
+        c.placement_base = {};  // as in a user's chmod
         return c;
     }
 

@@ -3,6 +3,7 @@
 
 #include <lockstep/cluster/groups/host_directory.hpp>
 #include <lockstep/cluster/node/rewind/stored_entries.hpp>
+#include <lockstep/cluster/node/state/state_files.hpp>
 #include <lockstep/storage/shared_log_options.hpp>
 #include <lockstep/storage/shared_log_recovery.hpp>
 
@@ -15,7 +16,7 @@ template <file_system FileSystem>
 class group_entries final : public stored_entries {
 public:
     group_entries(FileSystem& fs, const std::string& host, group_id group)
-        : shared_(fs, host_log_path(host)), group_(group) {}
+        : shared_(fs, host_log_path(host) + "/" + std::string(log_directory_name)), group_(group) {}
 
     /// Reads the whole log of the host.
     storage_error open() override {

@@ -18,7 +18,8 @@ namespace lockstep::embed {
 /// coroutine. Only the end of the node breaks this cycle, and the node must not post to a context that is gone.
 class host_service final : public boost::asio::execution_context::service {
 public:
-    static inline boost::asio::execution_context::id id;  // NOLINT(readability-identifier-naming): named by Asio
+    // NOLINTNEXTLINE(readability-identifier-naming, bugprone-throwing-static-initialization): Asio asks for it
+    static inline boost::asio::execution_context::id id;
     explicit host_service(boost::asio::execution_context& context) : service(context) {}
 
     void add(const std::shared_ptr<node_host>& host) {
