@@ -15,7 +15,7 @@ flags=(-std=c++23 -Iinclude -I. -DBOOST_ASIO_SEPARATE_COMPILATION -DBOOST_BEAST_
 flags+=(--gcc-install-dir="$(dirname "$(g++ -print-libgcc-file-name)")")   # as in toolchains/clang++
 # A source file is checked without the library's implementation files. The build gives these paths to the tests.
 source_flags=(-DLOCKSTEP_SEPARATE_COMPILATION -DLOCKSTEP_SEPARATE_DISK_JOBS -DCATCH_CONFIG_FAST_COMPILE)
-source_flags+=(-DLOCKSTEP_{PROGRAM,BANK,EMBED,FAILPOINTS,SOURCE_DIR,DEPENDENCY_DIR}='"path"')
+source_flags+=(-DLOCKSTEP_{PROGRAM,BANK,CHECK_RELEASE,EMBED,FAILPOINTS,SOURCE_DIR,DEPENDENCY_DIR}='"path"')
 
 tests=() joins=false
 if [ "${1:-}" = --all ]; then

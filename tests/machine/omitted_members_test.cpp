@@ -172,11 +172,11 @@ struct rebuilds_its_items {
 };
 
 TEST_CASE("a member that a load rebuilds passes") {
-    CHECK(complaint<rebuilt_by_load>() == "");
-    CHECK(complaint<rebuilt_when_loading>() == "");
-    CHECK(complaint<always_rebuilt>() == "");
-    CHECK(complaint<always_cleared>() == "");
-    CHECK(complaint<rebuilds_its_items>() == "");
+    CHECK(complaint<rebuilt_by_load>().empty());
+    CHECK(complaint<rebuilt_when_loading>().empty());
+    CHECK(complaint<always_rebuilt>().empty());
+    CHECK(complaint<always_cleared>().empty());
+    CHECK(complaint<rebuilds_its_items>().empty());
 }
 
 struct conditional {
@@ -213,10 +213,10 @@ struct throwing {
 };
 
 TEST_CASE("a member passes that is written under a condition, converted or in parts") {
-    CHECK(complaint<conditional>() == "");
-    CHECK(complaint<converted>() == "");
-    CHECK(complaint<in_parts>() == "");
-    CHECK(complaint<throwing>() == "");
+    CHECK(complaint<conditional>().empty());
+    CHECK(complaint<converted>().empty());
+    CHECK(complaint<in_parts>().empty());
+    CHECK(complaint<throwing>().empty());
 }
 
 struct without_data {
@@ -241,8 +241,8 @@ struct tree {
 };
 
 TEST_CASE("members that are no data pass, and so does a recursive type") {
-    CHECK(complaint<without_data>() == "");
-    CHECK(complaint<holds<lockstep::feed<tree>>>() == "");
+    CHECK(complaint<without_data>().empty());
+    CHECK(complaint<holds<lockstep::feed<tree>>>().empty());
 }
 
 TEST_CASE("a value loses a member only if that differs from its default") {

@@ -134,23 +134,23 @@ TEST_CASE("the difference of two layouts names the field and both types") {
 }
 
 TEST_CASE("types that read the same bytes have no difference") {
-    CHECK(difference<std::map<int, long>, std::deque<pair<int, long long>>>() == "");
-    CHECK(difference<std::string, std::vector<std::uint8_t>>() == "");
-    CHECK(difference<std::vector<signed char>, pair<shared_bytes, std::monostate>>() == "");
-    CHECK(difference<std::array<pair<int, float>, 2>, pair<pair<int, float>, pair<int, float>>>() == "");
-    CHECK(difference<std::variant<int>, std::variant<int, float>>() == "");
-    CHECK(difference<pair<long, bool>, pair<std::chrono::seconds, std::uint8_t>>() == "");
-    CHECK(difference<short, colour>() == "");
-    CHECK(difference<tree, pair<int, std::vector<tree>>>() == "");
+    CHECK(difference<std::map<int, long>, std::deque<pair<int, long long>>>().empty());
+    CHECK(difference<std::string, std::vector<std::uint8_t>>().empty());
+    CHECK(difference<std::vector<signed char>, pair<shared_bytes, std::monostate>>().empty());
+    CHECK(difference<std::array<pair<int, float>, 2>, pair<pair<int, float>, pair<int, float>>>().empty());
+    CHECK(difference<std::variant<int>, std::variant<int, float>>().empty());
+    CHECK(difference<pair<long, bool>, pair<std::chrono::seconds, std::uint8_t>>().empty());
+    CHECK(difference<short, colour>().empty());
+    CHECK(difference<tree, pair<int, std::vector<tree>>>().empty());
 }
 
 TEST_CASE("what the walk cannot be sure of is not compared") {
-    CHECK(difference<noted<false>, noted<true>>() == "");
-    CHECK(difference<noted<true>, noted<false>>() == "");
-    CHECK(difference<own_loop, std::vector<int>>() == "");
-    CHECK(difference<int, never_zero>() == "");
-    CHECK(difference<for_two_archives, int>() == "");
-    CHECK(difference<versioned_page<0>, versioned_page<1>>() == "");
+    CHECK(difference<noted<false>, noted<true>>().empty());
+    CHECK(difference<noted<true>, noted<false>>().empty());
+    CHECK(difference<own_loop, std::vector<int>>().empty());
+    CHECK(difference<int, never_zero>().empty());
+    CHECK(difference<for_two_archives, int>().empty());
+    CHECK(difference<versioned_page<0>, versioned_page<1>>().empty());
 }
 
 TEST_CASE("a long layout is compared up to its cut") {
@@ -161,6 +161,6 @@ TEST_CASE("a long layout is compared up to its cut") {
         const bool may_end_here = std::string_view("(|)").contains(whole[kept - 1]) || whole[kept] == ' ';
         const bool is_opened = whole[kept - 1] == '(' || whole[kept - 1] == '|';
         const std::string cut = whole.substr(0, kept) + (is_opened ? "..." : " ...");
-        if (may_end_here) CHECK(layout_difference(whole, cut) + layout_difference(cut, whole) == "");
+        if (may_end_here) CHECK((layout_difference(whole, cut) + layout_difference(cut, whole)).empty());
     }
 }
