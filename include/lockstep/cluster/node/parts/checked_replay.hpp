@@ -6,6 +6,7 @@
 #include <lockstep/cluster/machine/applied_machine.hpp>
 #include <lockstep/cluster/machine/outcomes/replay_check.hpp>
 #include <lockstep/cluster/member/member_options.hpp>
+#include <lockstep/cluster/member/replica.hpp>
 #include <lockstep/cluster/member/start/member_recovery.hpp>
 
 #include <algorithm>
