@@ -240,7 +240,8 @@ TEST_CASE("a node that saves a snapshot at a state mark compares its state after
     save_gate.close();
     auto saved = odd->async_snapshot(use_future);
     save_gate.await_visitors(1);
-    std::this_thread::sleep_for(12s);  // the state mark comes 10 s after the command
+    const log_index before_mark = get(odd->async_status(use_future)).applied;
+    get(odd->async_wait_status([=](const cluster_status& s) { return s.applied > before_mark; }, use_future));
     CHECK_FALSE(n.reported("differ at log index"));
     save_gate.open();
     get(std::move(saved));

@@ -44,7 +44,7 @@ public:
 
     // A machine in memory.
     virtual frozen_machine freeze() const { return {}; }
-    /// Writes the present state for a hash. The user's serialize() gets a copy, since it may change what it saves.
+    /// Writes the machine's state for a hash. Works on a copy, because the user's serialize() may change its object.
     virtual void save(byte_sink& to, std::uint32_t version) const { freeze()(to, version); }
     /// Precondition: the machine is new.
     virtual void load(byte_source& /*from*/, std::uint32_t /*version*/) {}

@@ -69,7 +69,8 @@ struct probe_notes {
     std::set<const void*> calls;  ///< the `call_in` of each one that has run
 };
 
-/// Does not enter what is passed, but gives it to `walk->visit()`. Either of `notes` and `walk` may be null.
+/// An archive that runs the serialize() of one `Owner`. It does not serialize the arguments of `ar(...)`, but records
+/// them in `notes` and gives them to `walk->visit()`. Either may be null.
 template <class Owner, class Walk>
 class member_probe : public cereal::OutputArchive<member_probe<Owner, Walk>, cereal::AllowEmptyClassElision> {
 public:
