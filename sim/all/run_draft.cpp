@@ -4,6 +4,7 @@
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/draw_changes.hpp>
+#include <sim/faults/draw_spacing.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/folder/users/unattended_node.hpp>
 #include <sim/user_machine/draw_machine_changes.hpp>
@@ -47,6 +48,7 @@ scenario run_draft::take() && {
     make_legal(s_.tuned);
     std::erase_if(s_.faults, [this](const fault& f) { return f.at >= s_.faulty; });
     std::erase_if(s_.edits, [this](const planned_edit& e) { return e.at >= s_.faulty; });
+    draw_spacing(s_, /*may_overlap=*/!is_timed());
     order_by_time(s_.faults);
     order_by_time(s_.edits);
     return std::move(s_);

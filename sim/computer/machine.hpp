@@ -284,6 +284,7 @@ public:
         fail_with_ = error;
         fail_which_ = which;
     }
+    bool is_failure_armed() const noexcept { return fail_in_ != 0; }
     /// Makes every write and sync fail from now on.
     void kill_disk() noexcept { disk_is_dead_ = true; }
     std::uint64_t calls() const noexcept { return calls_; }

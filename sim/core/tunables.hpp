@@ -108,6 +108,10 @@ struct tunables {
     bool certificates = false;  ///< the nodes of the machine workload have them, unless `messages` is set
     /// With keys: the voters and learners that join with an old copy and the option `take`, as digits.
     std::uint64_t takers = 0;
+    /// In a folder, a node's next fault waits until a barrier has passed on that node (faults/fault_spacing.hpp).
+    bool spaced_faults = false;
+    /// A fault may hit a node that is still recovering, so the directory's exact result is not judged.
+    bool overlapping_faults = false;
 };
 
 inline bool has_certificates(const tunables& t) { return t.certificates && !t.messages; }
@@ -324,6 +328,8 @@ void for_each_tunable(T& t, F f) {
     flag("ignores", t.ignores);
     flag("feed", t.feed);
     flag("inspects", t.inspects);
+    flag("spaced-faults", t.spaced_faults);
+    flag("overlapping-faults", t.overlapping_faults);
     flag("on-loop", t.runtime.lends_loop);
     number("machine-flaw", t.machine_flaw, 0, static_cast<std::uint64_t>(machine_flaw::last));
     flag("machine-has-time", t.machine_has_time);
@@ -444,6 +450,7 @@ inline void make_legal(tunables& t) {
     if (t.network.behind_proxy) t.messages = false;        // it has no connections to accept
     if (t.messages) t.node.rest_after = duration::zero();  // that model loses frames without a broken connection
     if (!t.state_apart) t.state_disk = false;
+    if (t.spaced_faults) t.overlapping_faults = false;
     auto& raft = t.node.raft;
     raft.election_timeout_min = std::max(raft.election_timeout_min, 3 * raft.heartbeat_interval);
     raft.election_timeout_max = std::max(raft.election_timeout_max, raft.election_timeout_min * 3 / 2);

@@ -4,6 +4,7 @@
 
 #include <sim/computer/machine.hpp>
 #include <sim/faults/fault_log.hpp>
+#include <sim/faults/fault_spacing.hpp>
 #include <sim/faults/rare_steps.hpp>
 
 #include <cstdint>
@@ -38,9 +39,9 @@ LOCKSTEP_DECL std::string class_of_file(std::string_view path, std::string_view 
 class call_faults {
 public:
     /// `inject` carries out a crash at once.
-    call_faults(world& w, fault_log& log, std::function<void(const fault&)> inject)
-        : world_(w), log_(log), inject_(std::move(inject)), random_(w.fork("call faults")), steps_(random_.fork()),
-          cues_(random_.fork()) {}
+    call_faults(world& w, fault_log& log, const fault_spacing& spacing, std::function<void(const fault&)> inject)
+        : world_(w), log_(log), spacing_(spacing), inject_(std::move(inject)), random_(w.fork("call faults")),
+          steps_(random_.fork()), cues_(random_.fork()) {}
     call_faults(const call_faults&) = delete;
     call_faults& operator=(const call_faults&) = delete;
 
@@ -77,6 +78,7 @@ private:
 
     world& world_;
     fault_log& log_;
+    const fault_spacing& spacing_;
     std::function<void(const fault&)> inject_;
     random_generator random_;
     rare_steps steps_, cues_;

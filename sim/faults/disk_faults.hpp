@@ -6,6 +6,7 @@
 #include <sim/disk/last_write.hpp>
 #include <sim/faults/fault.hpp>
 #include <sim/faults/fault_atlas.hpp>
+#include <sim/faults/fault_spacing.hpp>
 
 #include <algorithm>
 #include <functional>
@@ -18,7 +19,8 @@ namespace lockstep::sim {
 /// Lifetime: outlives the events of the world.
 class disk_faults {
 public:
-    disk_faults(world& w, std::uint64_t voters) : world_(w), atlas_(voters) {}
+    disk_faults(world& w, std::uint64_t voters, const fault_spacing& spacing)
+        : world_(w), spacing_(spacing), atlas_(voters) {}
     disk_faults(const disk_faults&) = delete;
     disk_faults& operator=(const disk_faults&) = delete;
 
@@ -148,7 +150,7 @@ private:
 
     void stop_at_rest(machine& m, std::uint64_t pick, duration down, std::uint64_t& count) {
         if (world_.now() >= end_) return;
-        if (!m.running() || !noted_last_write(m.disk(), m.options().state))
+        if (!m.running() || !spacing_.allows_fault(m) || !noted_last_write(m.disk(), m.options().state))
             return later(std::chrono::milliseconds(50), m,
                          [this, pick, down, &count](machine& x) { stop_at_rest(x, pick, down, count); });
         m.crash(crash_kind::process);
@@ -173,6 +175,7 @@ private:
     }
 
     world& world_;
+    const fault_spacing& spacing_;
     fault_atlas atlas_;
     time_point end_{};
     std::function<bool(machine&)> wiping_;

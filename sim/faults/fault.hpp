@@ -8,6 +8,7 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -114,6 +115,20 @@ inline bool is_of_disks(fault_kind kind) noexcept {
 inline bool damages(fault_kind kind) noexcept {
     return (kind >= fault_kind::rot && kind <= fault_kind::misdirect) || kind == fault_kind::wipe ||
            kind == fault_kind::rot_last_write;
+}
+
+/// Whether this kind of fault hides a part of the replicated directory from its node while it lasts.
+inline bool hides_files(fault_kind kind) noexcept {
+    return kind == fault_kind::deny || kind == fault_kind::root_gone || kind == fault_kind::unmount ||
+           kind == fault_kind::cover;
+}
+/// Whether this kind of fault can end a node's process, or disturb its recovery. Faults of networks and clocks cannot.
+inline bool upsets_recovery(fault_kind kind) noexcept {
+    using enum fault_kind;
+    constexpr fault_kind others[] = {crash,          crash_loop, full,          fail_write,     fail_sync,
+                                     older,          restore,    hand_over,     stop_proposing, remove_control,
+                                     crash_changing, fail_calls, crash_in_calls};
+    return damages(kind) || hides_files(kind) || std::ranges::contains(others, kind);
 }
 
 /// Whether this kind of fault is unavailable in the consensus workload.

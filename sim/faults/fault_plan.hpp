@@ -9,6 +9,7 @@
 #include <sim/faults/disk_faults.hpp>
 #include <sim/faults/fault.hpp>
 #include <sim/faults/fault_log.hpp>
+#include <sim/faults/fault_spacing.hpp>
 #include <sim/faults/link_faults.hpp>
 #include <sim/faults/mount_faults.hpp>
 #include <sim/faults/restore_faults.hpp>
@@ -36,7 +37,7 @@ public:
     fault_plan(world& w, links& l, sim_network& network, message_network* messages, std::vector<machine*> machines,
                std::vector<fault> faults)
         : world_(w), links_(l), network_(network), messages_(messages), machines_(std::move(machines)),
-          faults_(std::move(faults)), disks_(w, machines_.size()) {}
+          faults_(std::move(faults)), disks_(w, machines_.size(), spacing_) {}
     fault_plan(const fault_plan&) = delete;
     fault_plan& operator=(const fault_plan&) = delete;
 
@@ -85,12 +86,13 @@ public:
     /// Schedules the faults relative to the current time. Skips those due at or after `end`, and those with a cue.
     void start(time_point end) {
         end_ = end;
+        spacing_.start(end);
         for (const fault& f : faults_) {
             watch_steps_for(f);
             const time_point at = world_.now() + f.at;
             if (at < end && !f.when)
                 world_.schedule(at, trace_kind::fault, nullptr, static_cast<std::uint64_t>(f.kind),
-                                [this, &f] { begin(f); });
+                                [this, &f] { begin_when_allowed(f); });
         }
         world_.schedule(end, trace_kind::fault, nullptr, 0, [this] { stop(); });
     }
@@ -100,7 +102,8 @@ public:
         if (f.kind == fault_kind::reset && f.who.it && peer != no_node) f.from_whom.ids = {peer};
         for (some_nodes* side : {&f.who, &f.from_whom})
             if (std::exchange(side->it, false)) side->ids.insert(node);
-        if (world_.now() < end_) world_.schedule({}, trace_kind::fault, nullptr, node.value, [this, f] { begin(f); });
+        if (world_.now() < end_)
+            world_.schedule({}, trace_kind::fault, nullptr, node.value, [this, f] { begin_if_allowed(f); });
     }
 
     bool take_rare_call() noexcept { return calls_.take_rare_call(); }
@@ -122,6 +125,7 @@ public:
     onlooker& at_changes() noexcept { return changes_; }
     /// Must see the starts and ends of the nodes.
     fault_log& log() noexcept { return log_; }
+    fault_spacing& spacing() noexcept { return spacing_; }
     time_point end() const noexcept { return end_; }
 
 private:
@@ -138,6 +142,22 @@ private:
             if (f.kind == fault_kind::break_links) deliveries_.begin(id, std::min(world_.now() + f.lasts, end_));
             else calls_.begin(f, id);
         }
+    }
+
+    /// A fault that chooses its own moments asks at each of them.
+    bool is_allowed(const fault& f) const {
+        return !upsets_recovery(f.kind) || hits_rare_steps(f.kind) || waits_for_change(f.kind) ||
+               std::ranges::all_of(resolve(f.who, {}), [this](node_id id) { return spacing_.allows_fault(at(id)); });
+    }
+    /// `f` must outlive the run.
+    void begin_when_allowed(const fault& f) {
+        if (world_.now() >= end_) return;
+        if (is_allowed(f)) return begin(f);
+        world_.after(spacing_.draw_wait(), trace_kind::fault, nullptr, 0, [this, &f] { begin_when_allowed(f); });
+    }
+    /// For a fault that is aimed at this moment.
+    void begin_if_allowed(const fault& f) {
+        if (is_allowed(f)) begin(f);
     }
 
     void begin(const fault& f) {
@@ -159,6 +179,8 @@ private:
         if (is_of_members(f.kind) && f.who == some_nodes{}) count += members_ && members_(f, no_node);
         for (const node_id id : resolve(f.who, f.from_whom)) {
             const cause_scope own(world_, world_.cause());  // one node's trace records do not cause the next node's
+            if (hides_files(f.kind) || f.kind == fault_kind::restore || f.kind == fault_kind::rot_reads)
+                spacing_.hinder(at(id), world_.now() + f.lasts);
             if (is_of_disks(f.kind) && !(wipe_ && f.kind == fault_kind::wipe)) disks_.befall(f, at(id), count, end_);
             else if (is_of_members(f.kind)) count += members_ && members_(f, id);
             else count += befall(f, at(id));
@@ -183,7 +205,7 @@ private:
         f.kind = f.kind == fault_kind::cut_changing ? fault_kind::cut : fault_kind::crash;
         f.how = crash_kind::power;
         f.at = world_.now().time_since_epoch();
-        begin(f);
+        begin_if_allowed(f);
     }
 
     /// Injects `f` on one machine. Returns whether to count it as having taken effect.
@@ -193,7 +215,8 @@ private:
             case fault_kind::crash: return crash(f, m);
             case fault_kind::wipe: wipe_(m, f.lasts); return true;
             case fault_kind::crash_loop:
-                if (m.running()) m.crash_loop(std::max<std::uint64_t>(amount, 1), f.lasts, f.how);
+                if (m.running())
+                    m.crash_loop(spacing_.spaces(m) ? 1 : std::max<std::uint64_t>(amount, 1), f.lasts, f.how);
                 return true;
             case fault_kind::lose_events:
                 if (!m.running()) return false;
@@ -396,7 +419,7 @@ private:
             }
             if (!left_out_.contains(m->id())) {
                 revive(*m);
-            } else if (left_out_down_) {
+            } else if (left_out_down_ && (!m->running() || spacing_.allows_fault(*m))) {
                 m->hold_starts(true);  // a restart may already be scheduled
                 m->crash(crash_kind::power);
             } else {
@@ -440,10 +463,11 @@ private:
     restore_faults* restores_ = nullptr;
     std::map<node_id, time_point> full_until_;
     std::map<node_id, time_point> slow_until_;
+    fault_spacing spacing_{world_};
     disk_faults disks_;
     fault_log log_{world_};
     change_faults changes_{world_, [this](const fault& f) { strike(f); }};
-    call_faults calls_{world_, log_, [this](const fault& f) { begin(f); }};
+    call_faults calls_{world_, log_, spacing_, [this](const fault& f) { begin(f); }};
     link_faults deliveries_{world_, log_};
     fault_counts counts_{};
     partition_counts partitions_;

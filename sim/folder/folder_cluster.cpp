@@ -84,6 +84,7 @@ public:
             if (has_files(m->id()) && what.tuned.arrive_within != duration::zero()) arrivals_.watch(m->id(), m->disk());
             if (has_files(m->id()) && what.tuned.arrive_in_order) order_.watch(m->id(), m->disk());
             if (has_files(m->id())) releases_.watch(m->id(), m->disk());
+            if (has_files(m->id()) && what.tuned.spaced_faults) space_faults(*m);
             watch_losses(*m);
             if (what.tuned.inspects) inspector_.watch(*m);
             owed_.watch(*m);
@@ -194,6 +195,12 @@ private:
         (void)disk.sync_directory(top);
         disk.close(top);
         if (what_.tuned.state_disk) disk.mount(disk.make_volume(m.options().disk), state_path()).value();
+    }
+
+    void space_faults(const machine& m) {
+        faults_->spacing().space(m, [this, id = m.id()](duration timeout, std::function<void(bool)> done) {
+            ask_barrier(id, timeout, "", std::move(done));
+        });
     }
 
     void watch_losses(machine& m) {

@@ -4,6 +4,7 @@
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/draw_changes.hpp>
 #include <sim/faults/draw_roles.hpp>
+#include <sim/faults/draw_spacing.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/folder/rendezvous/draw_rendezvous.hpp>
 #include <sim/folder/users/rotting_files.hpp>
@@ -128,6 +129,8 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "ignores",
                                           "feed",
                                           "inspects",
+                                          "spaced-faults",
+                                          "overlapping-faults",
                                           "barrier-paths",
                                           "thin-min",
                                           "no-spares",
@@ -566,6 +569,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     detail::draw_end(w, s);
     // Slow links must work without tuning. With windows of a few bytes, a run on them would not settle in time.
     if (how.swarm && how.faults && !varies_options) detail::draw_slow_links(w, s);
+    draw_spacing(s);
     return s;
 }
 

@@ -92,6 +92,7 @@ LOCKSTEP_DECL void call_faults::begin(const fault& f, node_id node) {
 LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& call) {
     constexpr std::uint64_t crash_one_in = 16, cue_one_in = 4, start_rarity = 8, everyday_rarity = 5;
     constexpr duration start_time = std::chrono::milliseconds(20);
+    if (!spacing_.allows_fault(m)) return {};
     target& t = targets_.at(m.id());
     if (t.unsynced != 0 && is_sync(call.kind) &&
         (call.kind == fs_call::sync_volume || m.disk().inode_of(call.fd)->serial == t.unsynced)) {
@@ -202,7 +203,7 @@ LOCKSTEP_DECL void call_faults::crash_soon(machine& m, crash_kind how) {
 
 LOCKSTEP_DECL void call_faults::crash(machine& m, crash_kind how) {
     targets_.at(m.id()).unsynced = 0;
-    if (!m.running() || world_.now() >= end_) return;
+    if (!m.running() || world_.now() >= end_ || !spacing_.allows_fault(m)) return;
     if (how == crash_kind::power && random_.one_in(2)) m.disk().doom_unsynced();
     fault f;
     f.at = world_.now().time_since_epoch();
