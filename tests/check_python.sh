@@ -14,7 +14,7 @@ check() {
 # mypy takes one __main__.py at a time.
 check bench/compare/*.py examples/packaging/conan/*.py sim/mutants/*.py
 check bench/database/*.py tests/sqlite/*.py
-check docs/site/*.py
+check docs/site/*.py tests/sim/checkers/*.py
 check bench/groups/*.py tests/groups/trial/*.py
 check tests/compile_alone.py tests/program/{nodes,start_notice_test,command_line_test}.py tests/program/container/*.py
 MYPYPATH=tests/program:tests/program/web check tests/sim/play/*.py

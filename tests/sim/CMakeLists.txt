@@ -57,7 +57,8 @@ add_to_suites(everyday mutants_apply)
 
 add_test(NAME sim_checkers_can_fail COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/checkers/each_can_fail.sh)
 add_test(NAME sim_scenarios_name_their_case COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scenarios_name_their_case.sh)
-add_to_suites(everyday sim_checkers_can_fail sim_scenarios_name_their_case)
+add_test(NAME sim_excuses_quote_guarantees COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/checkers/excuses_quote_guarantees.py)
+add_to_suites(everyday sim_checkers_can_fail sim_excuses_quote_guarantees sim_scenarios_name_their_case)
 
 # The remaining tests need an optimised simulator. In other builds, ctest lists them as not run.
 add_sim_test(thorough sim_all_probes sim ${sim} --seeds 0..299 --swarm-seeds 299..392 --scenarios ${scenarios} --all-probes --jobs 2)
