@@ -96,11 +96,6 @@ public:
         const auto found = machines_.find(id);
         return found != machines_.end() && found->second.covered.contains(path);
     }
-    /// Likewise, over a directory above `path`.
-    bool was_hidden(node_id id, const std::string& path) const {
-        const auto slash = path.rfind('/');
-        return slash != path.npos && (was_covered(id, path.substr(0, slash)) || was_hidden(id, path.substr(0, slash)));
-    }
 
 private:
     struct disk {

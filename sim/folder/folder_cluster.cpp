@@ -146,9 +146,6 @@ public:
             return machines()[id.value - 1]->counts().last_failed_call != time_point{} ||
                    !mounts_.all_seen(id, time_point(duration(1)));
         };
-        provenance_.may_hide_unrecorded = [this](node_id id, const std::string& path) {
-            return machines()[id.value - 1]->disk().power_losses() != 0 && mounts_.was_hidden(id, path);
-        };
         provenance_.returned_after_restart = [this](std::uint32_t mode) { history_.may_have_opened(mode); };
         admin_.holds_back = [this] { return are_some_left_out(); };
         faults_->set_copies(
@@ -373,7 +370,6 @@ private:
         stand_ins_.applied(index, command, tree,
                            author < machines().size() && machines()[author]->disk().accounts.lacks_account);
         if (!what_.tuned.servers.has_stand_ins()) return;
-        if (committed_rights(0, *command.metadata).names(late_account)) provenance_.allow_stand_ins();
         if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);  // it may be merged
     }
 
@@ -448,14 +444,12 @@ private:
             if (u->feed) u->feed->started(id);
         folders_.started(id);
         inspector_.started(id);
-        provenance_.started(id);
         events_missed_before_[id] = events_missed_by(id);
         losses_.at(id).started();
         if (!faults_->atlas().is_damaged(id) && !members().is_lost(id)) remembered_.starts(m);
         if (losses_.at(id).lacks_records()) starts_without_records(id);
         const auto tell = [this, &m, who = s.who](const report& r) {
             standings_.forget(m.id());
-            if (r.text.ends_with("usable again: replication starts")) provenance_.recovered_late(m.id());
             reported(m, who, r);
         };
         auto p = std::make_shared<folder_program>(std::move(o), s, tell);
@@ -664,7 +658,7 @@ private:
     edit_history history_;
     state_losses losses_;
     std::map<node_id, std::uint64_t> events_missed_before_;  ///< by the earlier processes of each node
-    provenance provenance_{w_, root_path};
+    provenance provenance_{w_, root_path, what_.tuned};
     granted_rights rights_{w_, root_path};
     kept_secrets secrets_{w_, root_path};
     stand_ins stand_ins_{w_, what_.tuned.servers};

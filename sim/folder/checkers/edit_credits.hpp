@@ -60,6 +60,8 @@ public:
     edit_credits& operator=(const edit_credits&) = delete;
 
     /// Acts as if a user had just put each file in its place.
+    // Excuse: "edits that were made while it was stopped become conflict copies, and files that were removed in that
+    // time return"
     void credit_all() {
         ++calls_;
         const auto credit_below = [this](const disk_inode& top) {
@@ -141,13 +143,7 @@ public:
         return account_of(c.inode).overwritten.contains({content, mtime_ns});
     }
 
-    bool stores(const metadata_piece& piece) const noexcept { return (piece.part & parts_) != 0; }
-    /// A node with stand-ins merges a user's mode, owner and ACLs with the committed ones, so it sends values that its disk
-    /// never had. It still needs a user's call.
-    void allow_stand_ins() noexcept { has_stand_ins_ = (parts_ & owner_part) != 0; }
-    bool may_be_merged(aspect what) const noexcept {
-        return has_stand_ins_ && (what == aspect::mode || what == aspect::owner || what == aspect::acls);
-    }
+    bool stores(metadata_parts part) const noexcept { return (part & parts_) != 0; }
     bool was_ever_set(std::string_view path, aspect what) const {
         return std::ranges::any_of(paths_.inodes_at(path),
                                    [&](std::uint64_t inode) { return account_of(inode).ever_set.contains(what); });
@@ -242,6 +238,7 @@ private:
         // The attributes that a node gives to one of a user's hard links are a change of the others.
         const bool is_shared = how != inode_change::content && inode.links > 1 && account_of(inode.serial).is_linked;
         // They also follow a file that a user renames while the node has it open.
+        // Excuse: "A user changes a path's rights just while the node changes them."
         const bool follows = how != inode_change::content && !inode.is_directory() &&
                              account_of(inode.serial).departed_at == world_.now();
         // A user's setfacl between two calls of a step mixes with the step's mode.
@@ -250,13 +247,14 @@ private:
         account& a = accounts_[inode.serial];
         if (how == inode_change::mode && (parts_ & acls_part) != 0) a.acls_set_at = world_.now();
         if (how == inode_change::content) a.may_tear = true;
-        // A node cannot tell a user who touches a torn file from one who has written it.
+        // Excuse: "If a program writes to a torn file before the node has repaired it, the damage is replicated"
         if (how == inode_change::content || a.is_torn) add(inode, aspect::content, edit_history::key(inode.content));
         a.is_torn = false;
         if (how == inode_change::mode) add(inode, aspect::mode, inode.mode & 01777);
         if (!is_of_rights(how)) add(inode, aspect::mtime, static_cast<std::uint64_t>(inode.mtime_ns));
         for (const metadata_piece& piece : metadata_pieces)
-            if (stores(piece) && piece.changed_by == how) add(inode, aspect_of(piece), piece.key_in(inode.rights()));
+            if (stores(piece.part) && piece.changed_by == how)
+                add(inode, aspect_of(piece), piece.key_in(inode.rights()));
     }
 
     bool has_lost_power() const { return recovered_boots_ != disk_.power_losses(); }
@@ -268,6 +266,7 @@ private:
     }
 
     /// A power failure may bring back a hard link that a user had removed. Later writes then show under that name too.
+    // Excuse: "A power failure can lose an edit that is not committed yet"
     void credit_returned_links() {
         for_each_file(*root_, [this](const disk_inode& file) {
             if (!account_of(file.serial).is_linked) return;
@@ -285,12 +284,14 @@ private:
         const credit torn = a.credits.back();
         if (!has_torn_form(as_text(file.content))) {
             // The file is as it once was, or mixes two versions. Only an unclean stop makes a node expect that.
-            // A failed sync may also have left a hole that later writes enclose.
+            // Excuse: "If the power fails after the node has stopped cleanly, a file that is left half old and half new"
+            // Excuse: "A disk damages a file or fails to sync it, and a program writes to that file"
             if (stopped_at_ || a.has_failed_sync) return add(file, aspect::content, torn.value);
         } else if (!a.closed.contains(torn.value)) {
             return tears_.push_back(torn);
         }
         // The file is an earlier, whole version. An unsent rename may have survived, and then brings that version.
+        // Excuse: "A power failure can keep a move and lose the write before it."
         for (credit c : std::vector(a.credits)) {
             c.value = torn.value;
             if (c.what == aspect::content && c.at != known_paths::place{}) a.credits.push_back(std::move(c));
@@ -303,7 +304,7 @@ private:
         add(inode, aspect::arrival, static_cast<std::uint64_t>(inode.type), at);
         add(inode, aspect::mode, inode.mode & 01777, at);
         for (const metadata_piece& piece : metadata_pieces)
-            if (stores(piece)) add(inode, aspect_of(piece), piece.key_in(inode.rights()), at);
+            if (stores(piece.part)) add(inode, aspect_of(piece), piece.key_in(inode.rights()), at);
         for (const auto& [inner, below] : inode.entries) arrived(inode, inner, *below);
         if (inode.is_directory()) return;
         if (inode.links > 1) accounts_[inode.serial].is_linked = true;
@@ -319,7 +320,8 @@ private:
 
     void note_rights(const disk_inode& inode) {
         for (const metadata_piece& piece : metadata_pieces)
-            if (stores(piece)) accounts_[inode.serial].pieces.emplace(aspect_of(piece), piece.key_in(inode.rights()));
+            if (stores(piece.part))
+                accounts_[inode.serial].pieces.emplace(aspect_of(piece), piece.key_in(inode.rights()));
         if (!inode.is_directory()) return;
         paths_.add_directory(inode);
         account& a = accounts_[inode.serial];
@@ -357,7 +359,6 @@ private:
     std::uint64_t session_boots_ = 0;    ///< the power failures before the last session
     std::uint64_t recovered_boots_ = 0;  ///< those before the last session that made an edit
     bool lacks_records_ = false;
-    bool has_stand_ins_ = false;
     std::optional<time_point> stopped_at_;  ///< cleanly, until a later process has opened a session
     time_point last_placed_at_{};
 };

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
@@ -26,6 +27,8 @@ public:
     using serials = std::set<std::uint64_t>;
     /// The serial of a directory, and a name in it.
     using place = std::pair<std::uint64_t, std::string>;
+
+    static constexpr std::string_view any_path = "/";
 
     known_paths(const sim_disk& disk, const std::string& root) : disk_(disk), root_(disk.find(root)->serial) {}
 
@@ -68,6 +71,7 @@ public:
         return found;
     }
     serials inodes_at(std::string_view path) const {
+        if (path == any_path) return std::views::keys(last_place_) | std::ranges::to<serials>();
         serials found;
         for (const place& at : places_of(path))
             if (const auto known = inodes_.find(at); known != inodes_.end())

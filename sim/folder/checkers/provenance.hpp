@@ -1,26 +1,16 @@
-// Checks that each committed change stems from a call of a user on the node that proposed it, and that each call counts
-// once. So a node without users proposes nothing, whatever happens to it.
-// - Bytes that a power failure has torn may only become a conflict copy or a new file. After a clean stop, that does
-//   not hold for the mixed pages of two versions.
-// - A new name of a damaged file may bring its good bytes.
-// - A save that follows a lost one may replace the conflict copy. One that restores an earlier version may remove it.
-// - A removal that loses against an edit may remove that copy too. The edited file may take its path back from a new
-//   one, which is removed if it has an earlier content of that file.
-// - A command that changes nothing needs a call too, but does not use it up.
-// - After two overlapping faults, a node may make a conflict copy, or repeat a command without effect. A directory or an
-//   uncommitted file may return.
-// - A power failure can take the records of the newest files. If a mount hides these from the next start, the node cannot
-//   tell them from new files when they appear again.
-// - A snapshot does not tell a node whether its move came before or after the file's removal. The file may then return.
+// Checks that each change of the committed tree stems from a call of a user on the node that proposed it, and that each
+// call counts once. So a node without users changes nothing, whatever happens to it.
+// - A command needs a call only for what it changes.
 // - A removal is committed before the next barrier on its node passes, or never.
-// - A save that crosses the opening of its directory may lose the rights of group and others.
-// - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
 // - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
 //   unless its user moves one file over another.
+// - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
+// If faults may overlap, only harm counts: a file that is replaced or removed, or rights that change.
 // It also passes each command to durable_proposals.hpp.
-// Source: README, "What it promises".
+// Source: docs/guarantees.md, "The directory".
 #pragma once
 
+#include <sim/core/tunables.hpp>
 #include <sim/disk/sim_disk.hpp>
 
 #include <lockstep/folder/tree/command.hpp>
@@ -39,7 +29,7 @@ namespace lockstep::sim {
 /// Must live until the last change of each disk.
 class provenance {
 public:
-    provenance(world& w, std::string root);
+    provenance(world& w, std::string root, const tunables& tuned);
     ~provenance();
     provenance(const provenance&) = delete;
     provenance& operator=(const provenance&) = delete;
@@ -51,49 +41,42 @@ public:
     void lost_records(node_id id);
     /// Likewise, from the node's next session on.
     void starts_without_records(node_id id);
-    /// Call for each process of a node.
-    void started(node_id id);
     void stopped_cleanly(node_id id);
-    /// Call if a node's recovery succeeds only at a later try. The first one begins with its session.
-    void recovered_late(node_id id);
-    /// Call once the cluster has an account that some machine lacks. From then on, a new mode, owner or ACL needs a call of
-    /// a user, but may differ from what that call has left on the disk.
-    void allow_stand_ins();
     /// Call before a user saves a file anew whose content no node has. That save removes the old entry.
     void replaces_destroyed(const std::string& path) { destroyed_.insert(path); }
     /// Call for each barrier that covers all edits from before `asked`.
     void barrier_passed(node_id id, time_point asked);
     /// Optional. Whether a failed call or an unmount may have kept the node from syncing an edit.
     std::function<bool(node_id)> may_miss_syncs;
-    /// Optional. Whether the node has lost its power, and a mount has hidden the path.
-    std::function<bool(node_id, const std::string& path)> may_hide_unrecorded;
     /// Optional. Gets the mode of each directory that a restarted node brings back.
     std::function<void(std::uint32_t)> returned_after_restart;
     /// Call when a node has installed a snapshot, which replaces the entries after `applied` up to `last`.
     void installed(node_id id, log_index applied, log_index last);
     /// Call whenever a node has applied a command.
-    void applied(log_index index, const folder::command& logged, const folder::tree& after);
+    void applied(log_index index, const folder::command& command, const folder::tree& after);
 
 private:
     struct watched_node;
+    struct entry_past {
+        std::set<std::uint64_t> contents;  ///< all that it has had
+        bool had_missing_account = false;
+    };
 
-    void note_copy(const folder::command& command, const folder::tree& before, const folder::tree& after);
-    bool amends_copy(const folder::command& command, const folder::tree& before, const folder::tree& after);
-    bool follows_lost_removal(const folder::command& command, const folder::tree& before) const;
+    /// Names the change that no user made, or returns an empty string. Uses up the calls that explain the command.
+    std::string unfounded_change(watched_node& author, const folder::command& command, const folder::tree& before);
+    bool tidies_conflict(const watched_node& author, const folder::command& command, const folder::tree& before);
+    bool meets_stand_ins(const folder::command& command);
+    void remember(watched_node& author, const folder::command& command, const folder::tree& before);
 
     world& world_;
     std::string root_;
+    const tunables& tuned_;
     std::map<node_id, std::unique_ptr<watched_node>> nodes_;
     std::set<std::string> destroyed_;  ///< paths that may be removed once
-    std::set<std::string> paths_;      ///< of all commands
     log_index judged_;
-    folder::tree tree_;                                     ///< at `judged_`
-    std::map<entry_id, folder::entry> directories_;         ///< the last state of each, also after its removal
-    std::map<entry_id, std::set<std::uint64_t>> contents_;  ///< all that each entry has had
-    std::map<entry_id, std::string> temporary_names_;       ///< the last one of each entry that was moved from one
-    std::set<std::pair<node_id, entry_id>> lost_removals_;
-    /// For each conflict copy: the entry against which it has lost, and the path at which it was saved.
-    std::map<entry_id, std::pair<entry_id, std::string>> saved_as_;
+    folder::tree tree_;                              ///< at `judged_`
+    std::map<entry_id, folder::entry> directories_;  ///< the last state of each, also after its removal
+    std::map<entry_id, entry_past> pasts_;
 };
 
 }  // namespace lockstep::sim

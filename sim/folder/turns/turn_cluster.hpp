@@ -63,7 +63,6 @@ private:
     std::shared_ptr<folder_program> make_program(machine& m, node_system& s) override {
         const node_id id = m.id();
         standings_.forget(id);
-        provenance_.started(id);
         auto p = std::make_shared<folder_program>(options_of(id), s,
                                                   [this, &m, who = s.who](const report& r) { reported(m, who, r); });
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {
@@ -129,7 +128,7 @@ private:
         common_parts(),
         what_.tuned.node.hide_conflicts};
     played_story played_;
-    provenance provenance_{w_, root_path};
+    provenance provenance_{w_, root_path, what_.tuned};
     granted_rights rights_{w_, root_path};
     kept_secrets secrets_{w_, root_path};
     standing_cache standings_;

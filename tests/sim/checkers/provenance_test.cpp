@@ -86,7 +86,8 @@ struct audited_node : disk_bench {
         return !w.failed();
     }
 
-    provenance checker{w, "/data"};
+    tunables tuned;
+    provenance checker{w, "/data", tuned};
     folder::tree tree;
     session_id session{node_id(1), 0};
     std::uint64_t sequence = 0;
@@ -138,7 +139,10 @@ TEST_CASE("a write justifies its bytes in its file, once", "[provenance]") {
     SECTION("another name") { n.commit(n.file(operation::create, "b", "two")); }
     SECTION("a mode") { n.commit(n.mode("a", 0666)); }
     SECTION("twice") {
-        for (const auto* text : {"one", "two", "two"}) n.commit(n.file(operation::write, "a", text));
+        n.commit(n.file(operation::write, "a", "two"));
+        folder::command again = n.file(operation::write, "a", "two");
+        again.mtime_ns = 1;
+        n.commit(again);
     }
     SECTION("after a later write") {
         for (const auto* text : {"two", "one"}) n.commit(n.file(operation::write, "a", text));
@@ -168,7 +172,9 @@ TEST_CASE("a write counts once for each hard link", "[provenance]") {
     n.commit(n.file(operation::create, "b", "old"));
     n.write("/data", "a", "new");
     for (const auto* name : {"a", "b"}) n.commit(n.file(operation::write, name, "new"));
-    CHECK_FALSE(n.accepts(n.file(operation::write, "a", "new")));
+    n.remove("/data", "a");
+    n.commit(n.about(operation::remove, "a"));
+    CHECK_FALSE(n.accepts(n.file(operation::create, "a", "new")));
 }
 
 TEST_CASE("a refused removal may be repeated, but not after a barrier", "[provenance]") {
@@ -187,7 +193,11 @@ TEST_CASE("a refused removal may be repeated, but not after a barrier", "[proven
 TEST_CASE("a node that has lost its records may propose each file once more", "[provenance]") {
     audited_node n;
     n.checker.lost_records(node_id(1));
+    n.checker.replaces_destroyed("a");
+    n.commit(n.about(operation::remove, "a"));
     n.commit(n.file(operation::create, "a", "old"));
+    n.checker.replaces_destroyed("a");
+    n.commit(n.about(operation::remove, "a"));
     CHECK_FALSE(n.accepts(n.file(operation::create, "a", "old")));
 }
 
@@ -222,25 +232,45 @@ TEST_CASE("an edit must be durable before it is committed", "[provenance]") {
     CHECK(n.failed_checker() == (is_synced ? "" : "durable_proposals"));
 }
 
-TEST_CASE("only overlapping faults excuse a needless conflict copy, and nothing excuses a replacement",
-          "[provenance]") {
-    const int restarts = GENERATE(1, 2);
-    const bool is_copy = GENERATE(false, true);
+TEST_CASE("overlapping faults excuse what is extra, but no harm", "[provenance]") {
     audited_node n;
-    for (int start = 0; start <= restarts; ++start) n.checker.started(node_id(1));
-    folder::command edit = n.file(operation::write, "a", "never written");
-    if (is_copy) edit.content_base = {};
-    CHECK(n.accepts(edit) == (is_copy && restarts == 2));
+    n.tuned.overlapping_faults = GENERATE(false, true);
+    bool is_extra = true;
+    SECTION("a conflict copy") {
+        folder::command edit = n.file(operation::write, "a", "never written");
+        edit.content_base = {};
+        n.commit(edit);
+    }
+    SECTION("a new file") { n.commit(n.file(operation::create, "b", "never written")); }
+    SECTION("harm") {
+        is_extra = false;
+        SECTION("a replacement") { n.commit(n.file(operation::write, "a", "never written")); }
+        SECTION("a removal") { n.commit(n.about(operation::remove, "a")); }
+        SECTION("a wider mode") { n.commit(n.mode("a", 0664)); }
+    }
+    CHECK(n.failed_checker() == (is_extra && n.tuned.overlapping_faults ? "" : "provenance"));
 }
 
-TEST_CASE("overlapping faults may bring back an uncommitted file, but not a removed one", "[provenance]") {
-    const int restarts = GENERATE(1, 2);
-    const std::string name = GENERATE("a", "a.tmp");
+TEST_CASE("a command without effect needs no call", "[provenance]") {
     audited_node n;
-    n.rename("/data", "a", "/elsewhere", "a");
-    n.commit(n.about(operation::remove, "a"));
-    for (int start = 0; start <= restarts; ++start) n.checker.started(node_id(1));
-    CHECK(n.accepts(n.file(operation::create, name, "never written")) == (name == "a.tmp" && restarts == 2));
+    n.commit(n.mode("a", 0644));
+    n.commit(n.move("a", "a"));
+    CHECK(n.accepts(n.file(operation::write, "a", "old")));
+}
+
+TEST_CASE("a node may amend and withdraw its own conflict copy", "[provenance]") {
+    audited_node n;
+    n.write("/data", "a", "first");
+    folder::command lost = n.file(operation::write, "a", "first");
+    lost.content_base = {};
+    n.commit(lost);
+    const std::string copy = folder::conflict_name("a", node_id(1), n.index, 0);
+    n.write("/data", "a", "second");
+    SECTION("with its user's later save") {
+        n.commit(n.file(operation::write, copy, "second"));
+        CHECK(n.accepts(n.about(operation::remove, copy)));
+    }
+    SECTION("but with nothing else") { CHECK_FALSE(n.accepts(n.file(operation::write, copy, "third"))); }
 }
 
 TEST_CASE("a save that a power failure has emptied may only become a conflict copy", "[provenance]") {
