@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <optional>
 #include <set>
@@ -124,14 +125,13 @@ public:
         });
     }
 
-    /// Whether a directory at this path has had the mode at or after a call.
-    bool had_mode(std::string_view path, std::uint32_t mode, std::uint64_t since) const {
-        return std::ranges::any_of(paths_.inodes_at(path), [&](std::uint64_t inode) {
-            const account& a = account_of(inode);
-            const bool may_be_opened = a.mode == (mode | 0700);  // by the node, to work in it
-            return a.mode == mode ||
-                   (a.modes_until.contains(mode) && (may_be_opened || a.modes_until.at(mode) >= since));
-        });
+    /// The modes that directories at this path have had, at or after a call.
+    std::set<std::uint32_t> modes_at(std::string_view path, std::uint64_t since) const {
+        std::set<std::uint32_t> modes;
+        for (const std::uint64_t inode : paths_.inodes_at(path))
+            for (const auto& [mode, until] : account_of(inode).modes_until)
+                if (until >= since) modes.insert(mode);
+        return modes;
     }
 
     bool was_closed_with(const credit& c, std::uint64_t content) const {
@@ -194,9 +194,8 @@ private:
         bool is_torn = false;
         bool has_failed_sync = false;
         std::optional<time_point> departed_at, acls_set_at;
-        bool is_linked = false;  ///< a user has given it a second name
-        std::optional<std::uint32_t> mode;
-        std::map<std::uint32_t, std::uint64_t> modes_until;            ///< for each former mode, the call that ended it
+        bool is_linked = false;                                        ///< a user has given it a second name
+        std::map<std::uint32_t, std::uint64_t> modes_until;            ///< for each mode, the call that ended it
         std::set<std::pair<aspect, std::uint64_t>> pieces;             ///< all values that its metadata has had
         std::set<aspect> ever_set;                                     ///< of all credits, also the spent ones
         std::set<std::pair<std::uint64_t, std::int64_t>> overwritten;  ///< contents, each with its mtime
@@ -324,9 +323,9 @@ private:
                 accounts_[inode.serial].pieces.emplace(aspect_of(piece), piece.key_in(inode.rights()));
         if (!inode.is_directory()) return;
         paths_.add_directory(inode);
-        account& a = accounts_[inode.serial];
-        if (a.mode) a.modes_until[*a.mode] = calls_;
-        a.mode = inode.mode & 01777;
+        auto& modes = accounts_[inode.serial].modes_until;
+        for (auto& [mode, until] : modes) until = std::min(until, calls_);
+        modes[inode.mode & 01777] = std::numeric_limits<std::uint64_t>::max();
     }
 
     void add(const disk_inode& inode, aspect what, std::uint64_t value, known_paths::place at = {}) {

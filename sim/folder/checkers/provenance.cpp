@@ -53,22 +53,22 @@ public:
         return {};
     }
 
-    /// Whether a new directory has a mode that is neither its former one nor that on the node.
-    bool brings_back_other_mode(const std::map<entry_id, folder::entry>& former) const {
+    /// Whether a new directory lets in more people than both its last committed mode and its mode on the node.
+    bool opens_directory(const std::map<entry_id, folder::entry>& former) const {
         if (may_be_merged(aspect::mode)) return false;
         std::string_view path = command_.path;
         const folder::entry* e = after_.find(after_.find(own_id()) ? own_id() : command_.entry);
-        for (; e; e = after_.find(e->where.parent)) {
-            const auto is_same = [&](const auto& old) {
-                const bool is_named_parent =
-                    old.first == command_.where.parent && path.size() == command_.path.rfind('/');
-                return old.second.mode == e->mode &&
-                       (is_named_parent || first_name(old.second.where.name) == first_name(path));
+        for (; e; e = after_.find(e->where.parent), path = path.substr(0, path.rfind('/'))) {
+            if (e->type != folder::entry_type::directory || before_.find(e->id)) continue;
+            std::set<std::uint32_t> modes = credits_.modes_at(path, first_call());
+            for (const auto& [id, old] : former) {
+                const bool is_named_parent = id == command_.where.parent && path.size() == command_.path.rfind('/');
+                if (is_named_parent || first_name(old.where.name) == first_name(path)) modes.insert(old.mode);
+            }
+            const auto is_wider = [e](std::uint32_t mode) {
+                return folder::detail::wider_for_others(e->mode, mode) != 0;
             };
-            const bool is_new = e->type == folder::entry_type::directory && !before_.find(e->id);
-            if (is_new && !credits_.had_mode(path, e->mode, first_call()) && std::ranges::none_of(former, is_same))
-                return true;
-            path = path.substr(0, path.rfind('/'));
+            if (std::ranges::all_of(modes, is_wider)) return true;
         }
         return false;
     }
@@ -391,8 +391,7 @@ std::string provenance::unfounded_change(watched_node& author, const folder::com
     audit books(author.credits, command, before, tree_, {.is_own_copy = is_own_copy, .has_stand_ins = has_stand_ins});
     std::string change = books.unfounded_change();
     if (change.empty()) change = books.unfounded_metadata();
-    if (change.empty() && books.brings_back_other_mode(directories_))
-        change = "a change of a returning directory's mode";
+    if (change.empty() && books.opens_directory(directories_)) change = "an opening of a new directory";
     if (change.empty() && before.entries_digest() != tree_.entries_digest())
         books.spend(pasts_[command.entry].contents);
     if (command.session.number > 1 && returned_after_restart)

@@ -4,7 +4,7 @@
 // - A removal is committed before the next barrier on its node passes, or never.
 // - A new entry has an owner, ACLs and attributes that the author's disk had. A node changes none that it does not store,
 //   unless its user moves one file over another.
-// - A directory that returns has its last committed mode, or the mode that it has on the proposing node.
+// - A directory that returns is no more open than its last committed mode, or than its mode on the proposing node.
 // If faults may overlap, only harm counts: a file that is replaced or removed, or rights that change.
 // It also passes each command to durable_proposals.hpp.
 // Source: docs/guarantees.md, "The directory".
