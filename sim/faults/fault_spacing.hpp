@@ -67,8 +67,8 @@ private:
     void look_later(spaced_node& node) {
         world_.after(look_every, trace_kind::fault, nullptr, node.box->id().value, [this, &node] {
             if (world_.now() >= end_) return;
-            const bool may_pass = node.box->running() && world_.now() > node.hindered_until;
-            if (may_pass && !has_recovered(node) && node.asking_in != node.box->starts()) ask(node);
+            const bool may_recover = node.box->running() && world_.now() > node.hindered_until;
+            if (may_recover && !has_recovered(node) && node.asking_in != node.box->starts()) ask(node);
             look_later(node);
         });
     }
