@@ -318,7 +318,8 @@ struct provenance::watched_node {
     edit_credits credits;
     durable_proposals syncs;
     std::map<log_index, std::string> moves;  ///< the new paths of its committed moves of files
-    std::set<std::string> moves_in_doubt;    ///< those of which it has learned only from a snapshot
+    /// Those that may have come after the file's removal. The moved file beats the removal, and so is sent anew.
+    std::set<std::string> late_moves;
     std::set<entry_id> copies;               ///< the conflict copies that its commands have made
     std::set<entry_id> lost_removals;        ///< the files that an edit has kept it from removing
 };
@@ -349,8 +350,9 @@ void provenance::barrier_passed(node_id id, time_point asked) {
 
 void provenance::installed(node_id id, log_index applied, log_index last) {
     if (!nodes_.contains(id)) return;
+    // Excuse: "The file returns, since no node can remember every removal for ever."
     for (const auto& [index, path] : nodes_.at(id)->moves)
-        if (applied < index && index <= last) nodes_.at(id)->moves_in_doubt.insert(path);
+        if (applied < index && index <= last) nodes_.at(id)->late_moves.insert(path);
 }
 
 void provenance::applied(log_index index, const folder::command& command, const folder::tree& after) {
@@ -399,8 +401,7 @@ std::string provenance::unfounded_change(watched_node& author, const folder::com
 
     if (change.empty() || !has_changed(before, tree_, is_visible) || tidies_conflict(author, command, before))
         return {};
-    // Excuse: "The file returns, since no node can remember every removal for ever."
-    return command.what == create && author.moves_in_doubt.erase(command.path) != 0 ? "" : change;
+    return command.what == create && author.late_moves.erase(command.path) != 0 ? "" : change;
 }
 
 /// After a conflict, a node withdraws a copy that its user no longer has. If its removal of a file has lost against an
@@ -424,6 +425,7 @@ bool provenance::meets_stand_ins(const folder::command& command) {
 void provenance::remember(watched_node& author, const folder::command& command, const folder::tree& before) {
     using enum folder::operation;
     if (command.what == move && command.type != folder::entry_type::directory) author.moves[judged_] = command.path;
+    if (command.what == move && !before.find(command.entry)) author.late_moves.insert(command.path);
     if (command.what == remove && tree_.find(command.entry)) author.lost_removals.insert(command.entry);
     diff(before, tree_, [&](entry_id id, const folder::entry* old, const folder::entry* now) {
         if (!now) return;
