@@ -109,15 +109,16 @@ private:
 
     /// An edit inside a directory beats its removal.
     std::string new_directory() {
-        return claim(aspect::arrival, type()) || credits_.find_below(command_.path) ? "" : "a new directory";
+        const bool is_founded = claim(aspect::arrival, type()) || credits_.find_below(command_.path);
+        return is_founded || returns_with_its_directory() ? "" : "a new directory";
     }
 
     std::string new_file() {
         // The credit of a user who has moved the torn file since must stay.
         // Excuse: "looks torn, for example because it is empty or ends in zeros, it becomes a conflict copy"
-        if (!claim(aspect::torn, content()) && !claim(aspect::content, content()) && !claim_with_its_directory() &&
-            !claim_undamaged() && !claim_lost_save())
-            return "a new file";
+        if (!claim(aspect::torn, content()) && !claim(aspect::content, content()) && !claim_undamaged() &&
+            !claim_lost_save())
+            return returns_with_its_directory() ? "" : "a new file";
         if (!precedes_move()) claim_along(aspect::arrival, type());
         claim_along(aspect::mode, command_.mode);
         claim_along(aspect::mtime, mtime());
@@ -141,11 +142,15 @@ private:
         return has_copy && claim(aspect::arrival, type(), content());
     }
 
-    /// A write may be committed before the move of its directory. If another node then removes the old path, the moved
-    /// directory and its files are new.
-    bool claim_with_its_directory() {
+    /// Edits inside a directory may be committed before its move. If another node then removes the old path, the moved
+    /// directory and all that it holds are new.
+    bool returns_with_its_directory() const {
         return command_.what == folder::operation::create && command_.where.parent.session == command_.session &&
-               claim(aspect::departure, type(), content()) && credits_.was_closed_with(claimed_.back(), content());
+               is_in_replaced_directory();
+    }
+    bool is_in_replaced_directory() const {
+        const std::size_t slash = command_.path.rfind('/');
+        return slash != std::string::npos && credits_.was_replaced(command_.path.substr(0, slash));
     }
 
     /// A new name of a file may bring the bytes that the file had before they changed without a sign of a write.
@@ -176,9 +181,7 @@ private:
             old->where.name != command_.where.name && lasting_name(old->where.name) == command_.where.name;
         if (was_temporary || claim(aspect::arrival, type(), edit_history::key(old->hash))) return {};
         // After `mv e d`, the node may have taken one directory for the other, and corrects the parent of a file.
-        const std::size_t slash = command_.path.rfind('/');
-        const bool only_changes_parent = old->where.name == command_.where.name && slash != std::string::npos;
-        return only_changes_parent && credits_.was_replaced(command_.path.substr(0, slash)) ? "" : "a move";
+        return old->where.name == command_.where.name && is_in_replaced_directory() ? "" : "a move";
     }
 
     std::string new_attributes() {
