@@ -139,6 +139,14 @@ bool from_line(const std::string& text, run_result& r) {
     return true;
 }
 
+/// A child says this first, whether its run ends or crashes. The text of a scenario has no null character.
+std::string struck_part(const scenario& s, const run_hooks& hooks) {
+    if (!hooks.struck) return {'\0'};
+    scenario written = s;
+    written.faults = *hooks.struck;
+    return to_text(written) + '\0';
+}
+
 }  // namespace
 
 failure crash_of(std::string text) {
@@ -208,9 +216,10 @@ void isolated_runs::start(scenario s, bool twice, const run_hooks& hooks) {
         // ignores these signals and the parent kills it.
         for (const int ends_it : {SIGINT, SIGTERM}) ::signal(ends_it, SIG_IGN);
         ::close(ends[0]);
-        report_crashes_to([to = ends[1]](const std::string& text) { write_all(to, text + "\n" + reached()); });
+        const auto say = [&](const std::string& text) { write_all(ends[1], struck_part(s, hooks) + text); };
+        report_crashes_to([&](const std::string& text) { say(text + "\n" + reached()); });
         watch_progress();
-        write_all(ends[1], to_line(run_here(s, twice, hooks)));
+        say(to_line(run_here(s, twice, hooks)));
         std::_Exit(0);
     }
     ::close(ends[1]);
@@ -232,12 +241,16 @@ std::optional<finished_run> isolated_runs::wait(int timeout_ms) {
 }
 
 finished_run isolated_runs::finish(pid_t pid) {
-    const auto node = running_.extract(pid);
-    const child& c = node.mapped();
+    auto node = running_.extract(pid);
+    child& c = node.mapped();
     ::close(c.pipe);
     int status = 0;
     ::waitpid(pid, &status, 0);
     finished_run out{c.number, c.seed, {}};
+    if (const auto end = c.said.find('\0'); end != std::string::npos) {
+        out.written_out = c.said.substr(0, end);
+        c.said.erase(0, end + 1);
+    }
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0 && from_line(c.said, out.result)) return out;
     const auto line_end = std::min(c.said.find('\n'), c.said.size());
     std::string text = c.said.substr(0, line_end);

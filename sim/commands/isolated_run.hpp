@@ -36,6 +36,8 @@ struct finished_run {
     std::uint64_t number = 0;  ///< start order within its isolated_runs, from 0
     std::uint64_t seed = 0;
     run_result result;
+    std::string
+        written_out{};  ///< with run_hooks::struck: the scenario's text, with the faults that struck as its faults
 };
 
 /// Owns up to `at_once` concurrent child processes. The destructor kills those that are still running.

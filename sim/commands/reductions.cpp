@@ -68,7 +68,8 @@ void drop_options(random_generator& random, scenario& s) {
     for (std::string line; std::getline(lines, line);) {
         const bool is_option = line.starts_with("set ") || line.starts_with("without ") || line.starts_with("idle ");
         const bool makes_quiet = line.ends_with("-one-in 0");
-        if (!is_option || makes_quiet || random.below(32) >= share) kept += line + "\n";
+        const bool sets_tier = line.starts_with("set spaced-faults ") || line.starts_with("set overlapping-faults ");
+        if (!is_option || makes_quiet || sets_tier || random.below(32) >= share) kept += line + "\n";
     }
     if (parsed_scenario parsed = parse_scenario(kept); parsed.wrong.empty()) s = std::move(parsed.what);
 }

@@ -11,7 +11,9 @@
 #include <cinttypes>
 #include <cstdio>
 #include <map>
+#include <optional>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sim::commands {
 namespace {
@@ -21,8 +23,10 @@ public:
     shrink_search(shrunk_run failed, const shrink_limits& limits) : best_(std::move(failed)), limits_(limits) {}
 
     shrunk_run run() && {
+        const bool is_written_out = write_out();
         // Expectations name times, which the reductions shift.
         if (best_.what.expected.empty()) reduce();
+        if (!is_written_out) write_out();  // a smaller run has fewer chances to differ
         shrinker(best_.what, [this](const scenario& s) { return try_one(s); }, limits_.runs_max - best_.runs).run();
         if (shows_progress_) std::fprintf(stderr, "\r\033[K");
         return std::move(best_);
@@ -32,13 +36,31 @@ private:
     static constexpr int poll_ms = 200;
     /// The reductions end after this many runs in vain for each step that is left.
     static constexpr std::uint64_t patience = 10;
+    /// The fewer single faults are left, the fewer runs fail by chance. So the last few get as many runs as this many steps.
+    static constexpr std::uint64_t few_faults_steps = 20;
     /// A smaller run may need this much longer to fail.
     static constexpr duration leeway = std::chrono::milliseconds(500);
 
     static auto size_of(const scenario& s) { return std::pair(steps_of(s), std::ranges::count(to_text(s), '\n')); }
+    std::uint64_t runs_in_vain_max() const {
+        return patience *
+               std::max<std::uint64_t>(steps_of(best_.what), best_.what.faults.size() > 1 ? few_faults_steps : 0);
+    }
     bool may_run() const { return best_.runs < limits_.runs_max && !limits_.is_over(); }
     bool fails_early() const { return best_.result.events != 0 && best_.result.virtual_time < best_.what.faulty; }
     bool is_same_failure(const run_result& r) const { return is_alike(r.outcome, best_.result.outcome); }
+
+    /// Replaces the faults by those that really strike (struck_faults.hpp), if the run then fails alike.
+    bool write_out() {
+        if (best_.what.faults.empty()) return true;
+        std::vector<fault> struck;
+        run_hooks hooks;
+        hooks.struck = &struck;
+        const std::optional<finished_run> done = run_one(best_.what, hooks);
+        if (!done) return false;
+        const parsed_scenario written = parse_scenario(done->written_out);
+        return written.wrong.empty() && (written.what.faults == best_.what.faults || try_one(written.what));
+    }
 
     void reduce() {
         random_generator random(best_.what.seed);
@@ -46,7 +68,7 @@ private:
         std::map<std::uint64_t, scenario> under_way;
         std::uint64_t started = 0, in_vain = 0;
         drop_the_rest();
-        while (may_run() && in_vain < patience * steps_of(best_.what)) {
+        while (may_run() && in_vain < runs_in_vain_max()) {
             while (runs.has_room() && may_run()) start(runs, under_way[started++] = draw_reduction(random, best_.what));
             auto done = runs.wait(poll_ms);
             if (!done) continue;
@@ -69,25 +91,31 @@ private:
         try_one(shorter);
     }
 
-    bool try_one(const scenario& s) {
-        if (!may_run()) return false;
+    /// Returns nothing once a limit is reached.
+    std::optional<finished_run> run_one(const scenario& s, const run_hooks& hooks = {}) {
+        if (!may_run()) return std::nullopt;
         isolated_runs one(1);
-        start(one, s);
+        start(one, s, hooks);
         std::optional<finished_run> done;
         while (!done && !limits_.is_over()) done = one.wait(poll_ms);
+        return done;
+    }
+
+    bool try_one(const scenario& s) {
+        std::optional<finished_run> done = run_one(s);
         if (!done || !is_same_failure(done->result)) return false;
         best_.what = s;
         best_.result = std::move(done->result);
         return true;
     }
 
-    void start(isolated_runs& runs, scenario s) {
+    void start(isolated_runs& runs, scenario s, const run_hooks& hooks = {}) {
         ++best_.runs;
         if (shows_progress_)
             std::fprintf(stderr, "\rshrinking: run %" PRIu64 ", %zu faults, %zu edits  ", best_.runs,
                          best_.what.faults.size(), best_.what.edits.size());
         if (fails_early()) s.calm = {};  // a run that has not failed by then need not settle
-        runs.start(std::move(s), /*twice=*/false);
+        runs.start(std::move(s), /*twice=*/false, hooks);
     }
 
     shrunk_run best_;

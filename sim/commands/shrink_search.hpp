@@ -1,4 +1,5 @@
-// Searches for a small scenario that fails like a given one: first by reductions.hpp, and then by shrink.hpp.
+// Searches for a small scenario that fails like a given one. It writes the faults that struck as single lines, and
+// then leaves out lines: first by reductions.hpp, and then by shrink.hpp.
 #pragma once
 
 #include <sim/core/run_result.hpp>

@@ -61,8 +61,18 @@ struct node_system {
 /// Machine events reported to checkers. `starts` is reported before the program is created.
 enum class machine_event : std::uint8_t { starts, ended, power_lost, wiped };
 
+/// Tells of what happens to a machine long after the fault that has caused it. Each callback may be empty.
+struct fault_taps {
+    std::function<void(crash_kind, const pending_call&)> before_armed_crash;
+    std::function<void(crash_kind)> before_loop_crash;  ///< not for the first crash of a loop
+    std::function<void()> before_start;
+};
+
 class machine {
 public:
+    /// A crash loop restarts the program once the crashed incarnation has been destroyed.
+    static constexpr duration loop_restart_delay = std::chrono::microseconds(100);
+
     /// Creates the program on a fresh system. Its startup may continue in later events.
     using start_function = unique_function<std::shared_ptr<void>(node_system&)>;
 
@@ -117,11 +127,13 @@ public:
     void set_call_faults(std::function<error_code(const pending_call&)> f) { call_faults_ = std::move(f); }
     /// Sets a callback for each call that a fault makes fail.
     void set_call_failed(std::function<void(const pending_call&)> f) { call_failed_ = std::move(f); }
+    void set_fault_taps(fault_taps taps) { fault_taps_ = std::move(taps); }
 
     /// Starts the program. Returns false if the previous incarnation still exists, if starts are held, or if the
     /// machine is out of service.
     bool start() {
         if (system_ || starts_held_ || !in_service_) return false;
+        if (fault_taps_.before_start) fault_taps_.before_start();
         links_.set_down(id_, false);
         world_.trace(trace_kind::fault, id_, 1);
         auto who = std::make_shared<incarnation>(incarnation{id_, ++last_incarnation_, true});
@@ -300,11 +312,11 @@ private:
         system_->runtime.count_call();
         if (crash_in_ != 0 && crash_which_(c) && --crash_in_ == 0) {
             ++counts_.armed_crashes;
-            crash(crash_how_);
+            crash_as_armed(crash_how_);
         }
         if (crash_when_ != 0 && running() && crash_condition_() && --crash_when_ == 0) {
             ++counts_.awaited_crashes;
-            crash(crash_kind::process);
+            crash_as_armed(crash_kind::process);
         }
         if (disk_is_dead_ && (is_write(c) || is_sync(c))) return make_error_code(errc::io_error);
         if (fail_in_ != 0 && fail_which_(c) && --fail_in_ == 0) {
@@ -314,6 +326,10 @@ private:
         const error_code error =
             call_faults_ && running() ? call_faults_(system_->file_system.pending()) : error_code();
         return error ? count_failure(error) : error;
+    }
+    void crash_as_armed(crash_kind how) {
+        if (fault_taps_.before_armed_crash) fault_taps_.before_armed_crash(how, system_->file_system.pending());
+        crash(how);
     }
     error_code count_failure(error_code error) {
         ++counts_.failed_calls;
@@ -329,15 +345,15 @@ private:
 
     void crash_again(std::uint64_t times, duration alive_max, crash_kind how) {
         crash(how);
-        // Delay the restart until the crashed incarnation has been destroyed.
-        world_.after(std::chrono::microseconds(100), trace_kind::fault, nullptr, id_.value,
-                     [this, times, alive_max, how] {
-                         if (!start() || times == 1) return;
-                         world_.after(draw(random_, duration(1), alive_max), trace_kind::fault, system_->who, times,
-                                      [this, times, alive_max, how, ended = crash_loops_ended_] {
-                                          if (ended == crash_loops_ended_) crash_again(times - 1, alive_max, how);
-                                      });
-                     });
+        world_.after(loop_restart_delay, trace_kind::fault, nullptr, id_.value, [this, times, alive_max, how] {
+            if (!start() || times == 1) return;
+            world_.after(draw(random_, duration(1), alive_max), trace_kind::fault, system_->who, times,
+                         [this, times, alive_max, how, ended = crash_loops_ended_] {
+                             if (ended != crash_loops_ended_) return;
+                             if (fault_taps_.before_loop_crash) fault_taps_.before_loop_crash(how);
+                             crash_again(times - 1, alive_max, how);
+                         });
+        });
     }
 
     void clock_changed() {
@@ -379,6 +395,7 @@ private:
     unique_function<void(fs_call)> before_call_;
     std::function<error_code(const pending_call&)> call_faults_;
     std::function<void(const pending_call&)> call_failed_;
+    fault_taps fault_taps_;
     bool starts_held_ = false;
     bool disk_is_dead_ = false;
     bool in_service_ = true;

@@ -65,6 +65,7 @@ public:
         std::vector<machine*> boxes;
         for (std::uint64_t id = 1; id <= what_.nodes; ++id) boxes.push_back(&add_machine(id, messages));
         faults_ = std::make_unique<fault_plan>(w_, links_, network_, messages, std::move(boxes), what_.faults);
+        if (hooks_.struck) faults_->write_struck_to(*hooks_.struck);
         faults_->set_leader([this] { return leader(); });
         faults_->set_election_timers([this](const machine& m) { return election_timer(m); });
         faults_->set_next_leader([this] { return would_lead(); });

@@ -16,6 +16,7 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -24,6 +25,7 @@ struct run_hooks {
     trace_recorder* trace = nullptr;                    ///< must not be shared between runs; null disables tracing
     std::function<void(const ran_event&)> after_event;  ///< called after each event; may be empty
     std::function<void(world&)> prepare;                ///< called before the first event; may be empty
+    std::vector<fault>* struck = nullptr;  ///< receives the faults that strike (struck_faults.hpp); may be null
 };
 
 /// The CPU cost of a run. Unlike the rest of the result, it is not deterministic.

@@ -22,7 +22,8 @@ inline std::string example_of(const fault_grammar& g) {
 inline std::vector<std::string> event_examples() {
     std::vector<std::string> all;
     for (const fault_grammar& g : fault_grammars) all.push_back(example_of(g));
-    all.insert(all.end(), {"edit 1 n7 write notes.txt 100", "ask 1 o7", "propose 1 o7", "read 1 o7", "expect 1 leads",
+    all.insert(all.end(), {"fail-call 1 call 2 write users with EIO", "break-link 1 > 2 delivery 3 of 64 at-sender",
+                           "edit 1 n7 write notes.txt 100", "ask 1 o7", "propose 1 o7", "read 1 o7", "expect 1 leads",
                            "require 1 leads", "when sends heartbeat pause it for 2s"});
     return all;
 }

@@ -12,6 +12,12 @@
 
 namespace lockstep::sim {
 
+/// Whether two runs are judged by the same promise. Without `overlapping-faults`, stricter checkers would apply. Without
+/// `spaced-faults`, they would apply to faults that overlap. Either could fail a run in which the product is right.
+inline bool has_same_tier(const scenario& a, const scenario& b) noexcept {
+    return a.tuned.spaced_faults == b.tuned.spaced_faults && a.tuned.overlapping_faults == b.tuned.overlapping_faults;
+}
+
 class shrinker {
 public:
     /// `fails` returns whether a scenario fails in the same way as `first`. It is called at most `runs_max` times.
@@ -39,7 +45,7 @@ private:
     }
 
     bool take(scenario candidate) {
-        if (runs_left_ == 0) return false;
+        if (runs_left_ == 0 || !has_same_tier(candidate, smallest_)) return false;
         --runs_left_;
         if (!fails_(candidate)) return false;
         smallest_ = std::move(candidate);
@@ -90,13 +96,16 @@ private:
             ids = std::move(left);
         };
         for (fault& f : s.faults)
-            for (some_nodes* who : {&f.who, &f.from_whom}) move_up_in(who->ids);
+            for (some_nodes* who : {&f.who, &f.from_whom, &f.cue_from}) move_up_in(who->ids);
         move_up_in(s.without);
         while (2 * s.without.size() >= s.nodes) s.without.erase(s.without.begin());
         s.without_power = s.without_power && !s.without.empty();
         std::erase_if(s.faults, [](const fault& f) {
-            const bool aimless = f.who == some_nodes{} && !fault_grammars[static_cast<std::size_t>(f.kind)].anybody;
-            return aimless || (f.kind == fault_kind::cut && f.from_whom == some_nodes{});
+            const bool has_other_end = f.from_whom != some_nodes{};
+            const bool needs_other_end = f.kind == fault_kind::cut || (f.kind == fault_kind::break_links && f.step);
+            const bool needs_target =
+                f.step || has_other_end || !fault_grammars[static_cast<std::size_t>(f.kind)].anybody;
+            return (needs_target && f.who == some_nodes{}) || (needs_other_end && !has_other_end);
         });
         return s;
     }

@@ -22,8 +22,9 @@ inline constexpr std::string_view cue_messages[] = {
     "snapshot_answer",    "barrier_verdict", "member_message", "machine_digest", "holdings_query", "holdings_answer"};
 
 /// What a node `meets`. rare_steps.hpp chooses the rare moments.
-enum class cue_moment : std::uint8_t { rare_call, rare_message, rare_probe, start, rare_job };
-inline constexpr std::string_view cue_moments[] = {"rare_call", "rare_message", "rare_probe", "start", "rare_job"};
+enum class cue_moment : std::uint8_t { rare_call, rare_message, rare_probe, start, rare_job, call, job };
+inline constexpr std::string_view cue_moments[] = {"rare_call", "rare_message", "rare_probe", "start",
+                                                   "rare_job",  "call",         "job"};
 
 enum class cue_verb : std::uint8_t { sends, gets, reaches, meets };
 inline constexpr std::string_view cue_verb_names[] = {"sends", "gets", "reaches", "meets"};

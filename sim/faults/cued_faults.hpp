@@ -26,13 +26,15 @@ public:
         if (waiting_.empty()) return;
         release(moment, node, peer);
         if (!steps_.chooses(step_of({static_cast<std::uint64_t>(moment.verb), moment.object}), 1)) return;
-        release(cue_of(moment.verb == cue_verb::reaches ? cue_moment::rare_probe : cue_moment::rare_message), node,
-                peer);
+        const cue_moment rare = moment.verb == cue_verb::reaches ? cue_moment::rare_probe : cue_moment::rare_message;
+        release_as(cue_of(rare), moment, node, peer);
     }
 
     /// A group has handed a job to the workers of `host`.
     void job_begins(node_id host, lane l) {
-        if (jobs_.chooses(static_cast<std::uint64_t>(l), 1)) release(cue_of(cue_moment::rare_job), host, no_node);
+        release(cue_of(cue_moment::job), host, no_node);
+        if (jobs_.chooses(static_cast<std::uint64_t>(l), 1))
+            release_as(cue_of(cue_moment::rare_job), cue_of(cue_moment::job), host, no_node);
     }
 
     void started(node_id node, log_position) override { release(cue_of(cue_moment::start), node, no_node); }
@@ -46,9 +48,11 @@ public:
     }
     void after_event(world& w) override {
         const auto reached = probes_.take_recent();
-        const bool has_rare_call = plan_.take_rare_call();
+        const bool has_call = plan_.calls().take_call(), has_rare_call = plan_.calls().take_rare_call();
         if (waiting_.empty() || w.acting_node() == no_node) return;
-        if (has_rare_call) release(cue_of(cue_moment::rare_call), w.acting_node(), no_node);
+        if (has_call) release(cue_of(cue_moment::call), w.acting_node(), no_node);
+        if (has_rare_call)
+            release_as(cue_of(cue_moment::rare_call), cue_of(cue_moment::call), w.acting_node(), no_node);
         if (reached.none()) return;
         for (std::size_t place = 0; place < probe_count; ++place)
             if (reached[place]) give({cue_verb::reaches, place}, w.acting_node(), no_node);
@@ -58,9 +62,15 @@ private:
     static constexpr std::size_t first_other = std::variant_size_v<raft::message_body> - 1;
     static_assert(std::size(cue_messages) == first_other + std::variant_size_v<envelope_body>);
 
-    void release(cue moment, node_id node, node_id peer) {
-        const auto found = std::ranges::find(waiting_, moment, [](const fault& f) { return *f.when; });
+    void release(cue moment, node_id node, node_id peer) { release_as(moment, moment, node, peer); }
+    /// `plain` names the same moment without any chance, for the record of the faults that struck.
+    void release_as(cue moment, cue plain, node_id node, node_id peer) {
+        const auto found = std::ranges::find_if(waiting_, [&](const fault& f) {
+            return f.when == moment && (f.cue_from.ids.empty() || f.cue_from.ids.contains(node));
+        });
         if (found == waiting_.end() || time_point(found->at) > world_.now()) return;
+        found->when = plain;
+        found->cue_from.ids = {node};
         plan_.strike_on_cue(std::move(*found), node, peer);
         waiting_.erase(found);
     }

@@ -2,6 +2,7 @@
 // removes unneeded ones, and the fault_plan injects them.
 #pragma once
 
+#include <sim/disk/fs_call.hpp>
 #include <sim/disk/sim_disk.hpp>
 #include <sim/faults/cue.hpp>
 
@@ -16,6 +17,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -246,18 +248,35 @@ struct some_nodes {
     friend bool operator==(const some_nodes&, const some_nodes&) = default;
 };
 
+/// A kind of file-system call on a class of file, or the deliveries of about one size.
+struct step_kind {
+    fs_call call{};
+    std::string file{};       ///< see class_of_file(); `users_files` stands for the empty class
+    std::uint64_t bytes = 0;  ///< of a delivery, rounded down to a power of two
+    friend auto operator<=>(const step_kind&, const step_kind&) = default;
+};
+inline constexpr std::string_view users_files = "users";
+/// The values of `by` in a fault with a step: the error of `fail-call`, and the link_break::kind of `break-link`.
+inline constexpr std::string_view call_error_names[] = {"EIO", "ENOSPC", "EMFILE", "ENOMEM"};
+inline constexpr std::string_view link_break_names[] = {"in-frame", "at-sender", "at-receiver", "hanging"};
+
 struct fault {
     duration at{};  ///< since the run began
     fault_kind kind = fault_kind::crash;
     some_nodes who;        ///< the targets; for a connection fault, one end of it, or empty for any connection
-    some_nodes from_whom;  ///< for a cut: the other side
+    some_nodes from_whom;  ///< for a cut: the other side; for a connection fault: the other end
     bool one_way = false;  ///< for a cut: drop only the traffic from `who` to the other side
     crash_kind how = crash_kind::process;
     std::uint64_t call = 0;  ///< for a crash: defer it to the n-th following file-system call; 0: crash at once
     bool at_sync = false;    ///< `call` counts only syncs
     std::int64_t by = 0;     ///< numeric argument; see fault_kind
     duration lasts{};
-    std::optional<cue> when{};  ///< the fault waits for this from `at` on
+    std::optional<cue> when{};   ///< the fault waits for this from `at` on
+    some_nodes cue_from{};       ///< if it has an id, only that node gives the cue
+    bool keeps_nothing = false;  ///< for a power failure: no unsynced change survives
+    /// For crash, fail_calls and break_links: the fault strikes once, in the `call`-th such step from `at` on.
+    std::optional<step_kind> step{};
+    std::optional<std::uint64_t> written{};  ///< for a write that fails in a step: the bytes that it still writes
     friend bool operator==(const fault&, const fault&) = default;
 };
 

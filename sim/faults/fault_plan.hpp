@@ -13,6 +13,7 @@
 #include <sim/faults/link_faults.hpp>
 #include <sim/faults/mount_faults.hpp>
 #include <sim/faults/restore_faults.hpp>
+#include <sim/faults/struck_faults.hpp>
 #include <sim/trace/recorder.hpp>
 
 #include <algorithm>
@@ -83,14 +84,27 @@ public:
         }
     }
 
+    /// Appends the faults that strike to `lines`, which must outlive the run. Call before start().
+    void write_struck_to(std::vector<fault>& lines) {
+        struck_.write_to(&lines);
+        for (machine* m : machines_)
+            m->set_fault_taps(
+                {[this, m](crash_kind how, const pending_call& c) { calls_.note_armed_crash(*m, how, c); },
+                 [this, m](crash_kind how) { struck_.crashes_in_loop(*m, how); },
+                 [this, m] { struck_.starts(m->id()); }});
+    }
+
     /// Schedules the faults relative to the current time. Skips those due at or after `end`, and those with a cue.
     void start(time_point end) {
         end_ = end;
         spacing_.start(end);
+        struck_.start(end);
         for (const fault& f : faults_) {
             watch_steps_for(f);
             const time_point at = world_.now() + f.at;
-            if (at < end && !f.when)
+            if (f.step && f.kind == fault_kind::break_links) deliveries_.await(f, end);
+            else if (f.step) calls_.await(f);
+            else if (at < end && !f.when)
                 world_.schedule(at, trace_kind::fault, nullptr, static_cast<std::uint64_t>(f.kind),
                                 [this, &f] { begin_when_allowed(f); });
         }
@@ -103,10 +117,12 @@ public:
         for (some_nodes* side : {&f.who, &f.from_whom})
             if (std::exchange(side->it, false)) side->ids.insert(node);
         if (world_.now() < end_)
-            world_.schedule({}, trace_kind::fault, nullptr, node.value, [this, f] { begin_if_allowed(f); });
+            world_.schedule({}, trace_kind::fault, nullptr, node.value, [this, f] {
+                if (is_allowed(f)) begin_line(f);
+            });
     }
 
-    bool take_rare_call() noexcept { return calls_.take_rare_call(); }
+    call_faults& calls() noexcept { return calls_; }
 
     fault_counts counts() const {
         fault_counts all = counts_;
@@ -132,8 +148,10 @@ private:
     void watch_steps_for(const fault& f) {
         if (f.kind == fault_kind::break_links)
             network_.set_link_faults([this](const pending_delivery& d) { return deliveries_.before(d); });
-        if (f.kind == fault_kind::fail_calls || f.kind == fault_kind::crash_in_calls ||
-            f.when == cue_of(cue_moment::rare_call))
+        const bool hits_calls = f.kind == fault_kind::fail_calls || f.kind == fault_kind::crash_in_calls ||
+                                (f.kind == fault_kind::crash && f.step);
+        const bool awaits_call = f.when == cue_of(cue_moment::rare_call) || f.when == cue_of(cue_moment::call);
+        if (hits_calls || awaits_call || struck_.is_on())
             for (machine* m : machines_) calls_.watch(*m, end_);
     }
     /// Only the single hits trouble a node, so they are noted instead of `f`.
@@ -152,12 +170,22 @@ private:
     /// `f` must outlive the run.
     void begin_when_allowed(const fault& f) {
         if (world_.now() >= end_) return;
-        if (is_allowed(f)) return begin(f);
+        if (is_allowed(f)) return begin_line(f);
         world_.after(spacing_.draw_wait(), trace_kind::fault, nullptr, 0, [this, &f] { begin_when_allowed(f); });
     }
-    /// For a fault that is aimed at this moment.
-    void begin_if_allowed(const fault& f) {
-        if (is_allowed(f)) begin(f);
+
+    void begin_line(const fault& f) {
+        if (struck_.is_on()) write_down(f);
+        begin(f);
+    }
+    /// A fault that waits for a change finds its nodes only then, so it stays as it is.
+    void write_down(fault f) {
+        for (some_nodes* side : {&f.who, &f.from_whom})
+            if (!side->others && !waits_for_change(f.kind)) *side = {.ids = resolve(*side, {})};
+        const std::set<node_id> ids = resolve(f.who, f.from_whom);
+        std::vector<machine*> targets = machines_;
+        std::erase_if(targets, [&](const machine* m) { return !ids.contains(m->id()); });
+        struck_.begins(std::move(f), targets);
     }
 
     void begin(const fault& f) {
@@ -205,7 +233,7 @@ private:
         f.kind = f.kind == fault_kind::cut_changing ? fault_kind::cut : fault_kind::crash;
         f.how = crash_kind::power;
         f.at = world_.now().time_since_epoch();
-        begin_if_allowed(f);
+        if (is_allowed(f)) begin(f);
     }
 
     /// Injects `f` on one machine. Returns whether to count it as having taken effect.
@@ -267,6 +295,7 @@ private:
 
     bool crash(const fault& f, machine& m) {
         const bool ran = m.running();
+        if (ran && f.keeps_nothing) m.disk().doom_unsynced();
         if (f.call != 0) m.crash_at_call(f.call, f.how, f.at_sync ? &is_sync : &is_any);
         else m.crash(f.how);
         revive_after(m, f.lasts);
@@ -296,7 +325,7 @@ private:
         world_.after(pause, trace_kind::fault, nullptr, m.id().value, [this, &m, pause] {
             if (world_.now() >= end_) return;
             if (m.crash_armed()) revive_after(m, std::max<duration>(pause, std::chrono::milliseconds(5)));
-            else if (!m.running()) m.start();
+            else if (!m.running()) struck_.revive(m, spacing_.spaces(m));
         });
     }
 
@@ -466,9 +495,10 @@ private:
     fault_spacing spacing_{world_};
     disk_faults disks_;
     fault_log log_{world_};
+    struck_faults struck_{world_};
     change_faults changes_{world_, [this](const fault& f) { strike(f); }};
-    call_faults calls_{world_, log_, spacing_, [this](const fault& f) { begin(f); }};
-    link_faults deliveries_{world_, log_};
+    call_faults calls_{world_, log_, spacing_, struck_, [this](const fault& f) { begin(f); }};
+    link_faults deliveries_{world_, log_, struck_};
     fault_counts counts_{};
     partition_counts partitions_;
     time_point partitions_end_{};

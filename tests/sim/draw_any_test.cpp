@@ -30,10 +30,23 @@ TEST_CASE("the seeds of all draw every workload, let the features meet, and can 
     CHECK(meetings > 0);
 }
 
+TEST_CASE("at least half of the runs of a directory have no overlapping faults") {
+    int runs = 0, overlapping = 0;
+    for (std::uint64_t seed = 0; seed < 500; ++seed) {
+        const scenario s = draw_any(seed);
+        runs += s.workload == workload_kind::folder;
+        overlapping += s.tuned.overlapping_faults;
+    }
+    CHECK(overlapping > 0);
+    CHECK(2 * overlapping <= runs);
+}
+
 TEST_CASE("a fault strikes at its cue, and only then") {
     const auto [line, strikes] = GENERATE(table<std::string, bool>({{"at 2s when sends forwarded_proposal", true},
                                                                     {"at 2s when reaches proposal_forwarded", true},
                                                                     {"at 2s when sends prepare_query", true},
+                                                                    {"at 2s when 2 sends forwarded_proposal", true},
+                                                                    {"at 2s when 3 sends forwarded_proposal", false},
                                                                     {"at 5s when sends forwarded_proposal", false},
                                                                     {"at 2s when gets snapshot_offer", false}}));
     const parsed_scenario read = parse_scenario(

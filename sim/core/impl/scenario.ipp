@@ -42,9 +42,28 @@ inline std::string to_text(const some_nodes& who) {
     return text;
 }
 
+/// Such as " call 2 write users". Precondition: `f` has a step.
+inline std::string call_in_words(const fault& f) {
+    return " call " + std::to_string(f.call) + " " + std::string(to_string(f.step->call)) + " " + f.step->file;
+}
+inline std::string failed_call_in_words(const fault& f) {
+    const std::string text =
+        "fail-call" + to_text(f.who) + call_in_words(f) + " with " + std::string(call_error_names[f.by]);
+    return f.written ? text + " after " + std::to_string(*f.written) : text;
+}
+inline bool is_hanging(const fault& f) { return link_break_names[f.by] == "hanging"; }
+inline std::string broken_link_in_words(const fault& f) {
+    const std::string text = "break-link" + to_text(f.who) + " >" + to_text(f.from_whom) + " delivery " +
+                             std::to_string(f.call) + " of " + std::to_string(f.step->bytes) + " " +
+                             std::string(link_break_names[f.by]);
+    return is_hanging(f) ? text + " for " + sim::to_text(f.lasts) : text;
+}
+
 inline std::string to_text(const fault& f) {
     std::string text = "at " + sim::to_text(f.at) + " ";
-    if (f.when) text += "when " + sim::to_text(*f.when) + " ";
+    if (f.when) text += "when" + to_text(f.cue_from) + " " + sim::to_text(*f.when) + " ";
+    if (f.step && f.kind == fault_kind::fail_calls) return text + failed_call_in_words(f);
+    if (f.step && f.kind == fault_kind::break_links) return text + broken_link_in_words(f);
     text += fault_grammars[static_cast<std::size_t>(f.kind)].name;
     text += to_text(f.who);
     if (f.kind == fault_kind::cut) {
@@ -52,8 +71,12 @@ inline std::string to_text(const fault& f) {
         text += to_text(f.from_whom) + " for " + sim::to_text(f.lasts);
     } else if (f.kind == fault_kind::crash) {
         text += f.how == crash_kind::power ? " power" : " process";
-        if (f.call != 0) text += (f.at_sync ? " sync " : " call ") + std::to_string(f.call);
+        if (f.keeps_nothing) text += "-keeping-nothing";
+        if (f.step) text += call_in_words(f);
+        else if (f.call != 0) text += (f.at_sync ? " sync " : " call ") + std::to_string(f.call);
         text += " down " + sim::to_text(f.lasts);
+    } else if (f.kind == fault_kind::reset && !f.from_whom.ids.empty()) {
+        text += " |" + to_text(f.from_whom);
     } else {
         const fault_grammar& g = fault_grammars[static_cast<std::size_t>(f.kind)];
         if (g.by) text += " by " + std::to_string(f.by);

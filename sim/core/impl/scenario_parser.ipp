@@ -9,6 +9,7 @@
 #include <lockstep/base/parse_number.hpp>
 
 #include <algorithm>
+#include <bit>
 #include <functional>
 #include <iterator>
 #include <optional>
@@ -260,6 +261,10 @@ private:
         fault f;
         f.at = when;
         if (what != "when") return named_fault(what, f);
+        if (node_id giver; parse_into(peek(), giver.value)) {
+            f.cue_from.ids = {giver};
+            next();
+        }
         const auto verb = place_of(next(), cue_verb_names);
         if (verb) f.when = cue_named(static_cast<cue_verb>(*verb), next());
         if (!f.when) return "when: want sends MESSAGE, gets MESSAGE, reaches PROBE or meets MOMENT";
@@ -268,6 +273,8 @@ private:
     }
 
     std::string named_fault(std::string_view what, fault f) {
+        if (what == "fail-call") return failed_call(f);
+        if (what == "break-link") return broken_link(f);
         for (std::size_t k = 0; k < fault_kind_count; ++k) {
             if (what != fault_grammars[k].name) continue;
             f.kind = static_cast<fault_kind>(k);
@@ -471,6 +478,77 @@ private:
         return f.lasts > duration::zero() || f.kind == fault_kind::wipe || f.kind == fault_kind::older;
     }
 
+    bool one_node(some_nodes& who) {
+        who = nodes().value_or(some_nodes{});
+        return is_one_node(who);
+    }
+    static bool is_one_node(const some_nodes& who) { return who.ids.size() == 1 && who == some_nodes{.ids = who.ids}; }
+
+    /// Parses a kind of call and a class of file, such as "write users".
+    std::string call_step(const std::string& name, fault& f) {
+        const std::string_view kind = next(), file = next();
+        for (auto c = std::to_underlying(fs_call{}); c <= std::to_underlying(fs_call::check_untouched); ++c)
+            if (to_string(fs_call{c}) == kind) f.step = step_kind{fs_call{c}, std::string(file)};
+        if (!f.step) return name + ": want a kind of call, such as write, rename or sync_file";
+        const bool is_class =
+            file == users_files || (file.starts_with('/') && file.find_first_of("0123456789") == file.npos);
+        return is_class ? "" : name + ": want \"users\", or an absolute path without its numbers";
+    }
+
+    std::string failed_call(fault f) {
+        f.kind = fault_kind::fail_calls;
+        if (!one_node(f.who)) return "fail-call: want one node id";
+        if (next() != "call" || !parse_into(next(), f.call) || f.call == 0)
+            return "fail-call: want \"call\" and a number from 1 on";
+        if (std::string wrong = call_step("fail-call", f); !wrong.empty()) return wrong;
+        const auto error = next() == "with" ? place_of(next(), call_error_names) : std::nullopt;
+        if (!error) return "fail-call: want \"with\" and EIO, ENOSPC, EMFILE or ENOMEM";
+        f.by = static_cast<std::int64_t>(*error);
+        if (peek() == "after") {
+            next();
+            if (!is_write(f.step->call) || !parse_into(next(), f.written.emplace()))
+                return "fail-call: \"after\" wants a write, and a number of bytes";
+        }
+        return accept(std::move(f));
+    }
+
+    std::string broken_link(fault f) {
+        f.kind = fault_kind::break_links;
+        if (!one_node(f.who) || next() != ">" || !one_node(f.from_whom))
+            return "break-link: want two node ids, with > between them";
+        if (next() != "delivery" || !parse_into(next(), f.call) || f.call == 0)
+            return "break-link: want \"delivery\" and a number from 1 on";
+        std::uint64_t bytes = 0;
+        if (next() != "of" || !parse_into(next(), bytes)) return "break-link: want \"of\" and a number of bytes";
+        f.step = step_kind{.bytes = std::bit_floor(bytes)};
+        const auto how = place_of(next(), link_break_names);
+        if (!how) return "break-link: want in-frame, at-sender, at-receiver or hanging";
+        f.by = static_cast<std::int64_t>(*how);
+        if (is_hanging(f) && (next() != "for" || !parse_duration(next(), f.lasts)))
+            return "break-link: want \"for\" and a time";
+        return accept(std::move(f));
+    }
+
+    /// Parses what follows the nodes of a crash.
+    std::string crash(fault& f) {
+        const std::string_view how = next();
+        f.keeps_nothing = how == "power-keeping-nothing";
+        f.how = how == "process" ? crash_kind::process : crash_kind::power;
+        if (how != "power" && how != "process" && !f.keeps_nothing) return "crash: want process or power";
+        if (peek() == "call" || peek() == "sync") {
+            f.at_sync = next() == "sync";
+            if (!parse_into(next(), f.call)) return "crash: call and sync want a number";
+            if (f.call == 0) return "crash: calls are counted from 1";
+        }
+        const bool names_call = f.call != 0 && !f.at_sync && peek() != "down" && at_ + 2 < words_.size();
+        if (names_call) {
+            if (std::string wrong = call_step("crash", f); !wrong.empty()) return wrong;
+            if (!is_one_node(f.who)) return "crash: a kind of call needs one node id";
+        }
+        if (f.keeps_nothing && f.call != 0 && !f.step) return "crash: power-keeping-nothing needs the kind of the call";
+        return next() == "down" && parse_duration(next(), f.lasts) ? "" : "crash: want \"down\" and a time";
+    }
+
     std::string read(fault f) {
         auto who = nodes();
         if (!who) return "invalid nodes: ids start at 1, and \"others\" must be used alone";
@@ -489,15 +567,10 @@ private:
             if (f.who == f.from_whom && f.who.ids.size() + f.who.leader + f.who.next + f.who.it == 1)
                 return "cut: both sides are the same node";
         } else if (f.kind == fault_kind::crash) {
-            const std::string_view how = next();
-            f.how = how == "power" ? crash_kind::power : crash_kind::process;
-            if (how != "power" && how != "process") return "crash: want process or power";
-            if (peek() == "call" || peek() == "sync") {
-                f.at_sync = next() == "sync";
-                if (!parse_into(next(), f.call)) return "crash: call and sync want a number";
-                if (f.call == 0) return "crash: calls are counted from 1";
-            }
-            if (next() != "down" || !parse_duration(next(), f.lasts)) return "crash: want \"down\" and a time";
+            if (std::string wrong = crash(f); !wrong.empty()) return wrong;
+        } else if (f.kind == fault_kind::reset && peek() == "|") {
+            next();
+            if (!is_one_node(f.who) || !one_node(f.from_whom)) return "reset: want one node id on each side of |";
         } else {
             const fault_grammar& g = fault_grammars[static_cast<std::size_t>(f.kind)];
             if (g.by && (next() != "by" || !parse_into(next(), f.by)))
@@ -508,6 +581,12 @@ private:
             if (g.lasts && (next() != "for" || !parse_duration(next(), f.lasts) || !may_last(f)))
                 return std::string(g.name) + ": want \"for\" and a time";
         }
+        return accept(std::move(f));
+    }
+
+    /// Checks a fault whose words are parsed, and adds it to the scenario.
+    std::string accept(fault f) {
+        if (f.step && f.when) return "a fault cannot wait both for a cue and for a call or a delivery";
         if ((f.who.it || f.from_whom.it) && !f.when) return "\"it\" needs \"when\" before the fault";
         if (f.kind == fault_kind::come_back && f.who != some_nodes{}) return "come-back takes no target";
         if (f.kind == fault_kind::readdress && f.who != some_nodes{}) return "readdress takes no target";
@@ -518,7 +597,7 @@ private:
             const auto there = [&](const some_nodes& whom) {
                 return std::ranges::all_of(whom.ids, [&](node_id id) { return is_node(id); });
             };
-            if (!there(f.who) || !there(f.from_whom)) return no_such_node;
+            if (!there(f.who) || !there(f.from_whom) || !there(f.cue_from)) return no_such_node;
             if (is_rendezvous() && !is_of_rendezvous(f.kind)) return unavailable("this fault is");
             const bool is_copy_of_node =
                 f.kind == fault_kind::copy_host && out_.what.workload == workload_kind::machine;

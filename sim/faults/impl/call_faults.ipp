@@ -4,6 +4,7 @@
 #include <sim/trace/recorder.hpp>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 
 namespace lockstep::sim {
@@ -41,10 +42,23 @@ inline error_code error_of(failing_calls which, fs_call c) {
     return which == failing_calls::allocations ? errc::no_space : errc::io_error;
 }
 
+/// In the order of call_error_names.
+inline std::array<error_code, std::size(call_error_names)> call_errors() {
+    return {errc::io_error, errc::no_space, errc::too_many_open_files, no_memory()};
+}
+
 inline std::string path_of(const pending_call& call, const sim_disk& disk) {
     std::string path = disk.path_of(call.fd);
     if (!call.name.empty() && !call.name.starts_with('/')) path += '/';
     return path.append(call.name);
+}
+
+/// The class of the call's file, as one word of a scenario.
+inline std::string file_word_of(const pending_call& call, machine& m) {
+    std::string word = class_of_file(path_of(call, m.disk()), m.options().state);
+    if (word.empty()) return std::string(users_files);
+    std::ranges::replace_if(word, [](unsigned char c) { return c <= ' ' || c > '~' || c == '#'; }, '_');
+    return word;
 }
 
 /// Such a write prepares or erases a range.
@@ -89,14 +103,48 @@ LOCKSTEP_DECL void call_faults::begin(const fault& f, node_id node) {
     until = std::max(until, world_.now() + f.lasts);
 }
 
+LOCKSTEP_DECL void call_faults::note_armed_crash(machine& m, crash_kind how, const pending_call& call) {
+    if (!struck_.is_on()) return;
+    struck_.counts(m.id(), {call.kind, detail::file_word_of(call, m)});
+    fault f;
+    f.how = how;
+    struck_.crashes(m, f, /*is_in_call=*/true);
+}
+
 LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& call) {
+    has_call_ = has_call_ || !detail::is_lookup(call);
+    const std::optional<fault> due = count_call(m, call);
+    if (!due) return draw_fault(m, call);
+    if (due->kind == fault_kind::fail_calls) return fail_as(m, call, *due);
+    fault at_once = *due;
+    at_once.at = world_.now().time_since_epoch();
+    at_once.call = 0;
+    at_once.step.reset();
+    crash_as(m, at_once, /*is_in_call=*/true);
+    return {};
+}
+
+/// Returns the fault that has waited for this call. Finding the class of a file is slow, and most calls need none.
+LOCKSTEP_DECL std::optional<fault> call_faults::count_call(machine& m, const pending_call& call) {
+    std::string word;
+    const auto file = [&]() -> const std::string& {
+        if (word.empty()) word = detail::file_word_of(call, m);
+        return word;
+    };
+    if (struck_.is_on()) struck_.counts(m.id(), {call.kind, file()});
+    return awaited_.count(world_.now(), spacing_.allows_fault(m), [&](const fault& f) {
+        return f.step->call == call.kind && f.who.ids.contains(m.id()) && f.step->file == file();
+    });
+}
+
+LOCKSTEP_DECL error_code call_faults::draw_fault(machine& m, const pending_call& call) {
     constexpr std::uint64_t crash_one_in = 16, cue_one_in = 4, start_rarity = 8, everyday_rarity = 5;
     constexpr duration start_time = std::chrono::milliseconds(20);
     if (!spacing_.allows_fault(m)) return {};
     target& t = targets_.at(m.id());
     if (t.unsynced != 0 && is_sync(call.kind) &&
         (call.kind == fs_call::sync_volume || m.disk().inode_of(call.fd)->serial == t.unsynced)) {
-        crash(m, crash_kind::power);
+        crash(m, crash_kind::power, /*is_in_call=*/true);
         return {};
     }
     if (fails_on_loop(m, call)) return fail(m, call, failing_calls::lookups);
@@ -117,7 +165,7 @@ LOCKSTEP_DECL error_code call_faults::before(machine& m, const pending_call& cal
     if (steps_.chooses(step, !is_lookup && world_.now() < t.crashes_until ? crash_one_in : 0)) {
         ++crashes_;
         const crash_kind how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
-        crash(m, how);
+        crash(m, how, /*is_in_call=*/true);
         if (how == crash_kind::process) plan_crash(m, call);
     }
     return {};
@@ -164,20 +212,33 @@ LOCKSTEP_DECL call_faults::call_step call_faults::note_step(machine& m, const pe
 }
 
 LOCKSTEP_DECL error_code call_faults::fail(machine& m, const pending_call& call, failing_calls which) {
+    const auto errors = detail::call_errors();
+    fault f;
+    f.kind = fault_kind::fail_calls;
+    f.who.ids = {m.id()};
+    f.by = std::ranges::find(errors, detail::error_of(which, call.kind)) - errors.begin();
+    if (!call.bytes.empty() && random_.one_in(2)) f.written = random_.below(call.bytes.size());
+    const error_code error = fail_as(m, call, f);
+    // A start would hide a call that is never repeated.
+    if (which != failing_calls::log_reads && which != failing_calls::all_opens) plan_crash(m, call);
+    return error;
+}
+
+LOCKSTEP_DECL error_code call_faults::fail_as(machine& m, const pending_call& call, const fault& f) {
     ++failures_;
+    struck_.strikes_in_step(f);
     last_change_ = mix64(last_change_);  // so the calls that handle the failure are steps of their own
-    const error_code error = detail::error_of(which, call.kind);
+    const error_code error = detail::call_errors()[static_cast<std::size_t>(f.by)];
     log_.add(m.id(), error == errc::no_space ? fault_kind::full : fault_kind::fail_calls, world_.now());
     if (trace_recorder* r = world_.recorder())
         r->record(trace_lane::of(m.id()), traced::report,
                   "the simulator fails " + std::string(to_string(call.kind)) + " of " +
                       detail::path_of(call, m.disk()) + ": " + error.message());
-    if (!call.bytes.empty() && random_.one_in(2)) {
+    if (f.written && !call.bytes.empty()) {
         const auto acting = m.disk().act_as(m.starts());
-        (void)m.disk().write_at(call.fd, call.offset, call.bytes.first(random_.below(call.bytes.size())));
+        (void)m.disk().write_at(call.fd, call.offset,
+                                call.bytes.first(std::min<std::uint64_t>(*f.written, call.bytes.size() - 1)));
     }
-    // A start would hide a call that is never repeated.
-    if (which != failing_calls::log_reads && which != failing_calls::all_opens) plan_crash(m, call);
     return error;
 }
 
@@ -196,20 +257,25 @@ LOCKSTEP_DECL void call_faults::plan_crash(machine& m, const pending_call& faile
 LOCKSTEP_DECL void call_faults::crash_soon(machine& m, crash_kind how) {
     const duration delay_max = std::chrono::milliseconds(8 << (2 * random_.below(5)));
     world_.after(draw(random_, {}, delay_max), trace_kind::fault, nullptr, m.id().value, [this, &m, how] {
-        if (m.running()) crash(m, how);
+        if (m.running()) crash(m, how, /*is_in_call=*/false);
         else if (how == crash_kind::power && world_.now() < end_) crash_soon(m, how);
     });
 }
 
-LOCKSTEP_DECL void call_faults::crash(machine& m, crash_kind how) {
+LOCKSTEP_DECL void call_faults::crash(machine& m, crash_kind how, bool is_in_call) {
     targets_.at(m.id()).unsynced = 0;
     if (!m.running() || world_.now() >= end_ || !spacing_.allows_fault(m)) return;
-    if (how == crash_kind::power && random_.one_in(2)) m.disk().doom_unsynced();
     fault f;
+    f.keeps_nothing = how == crash_kind::power && random_.one_in(2);
     f.at = world_.now().time_since_epoch();
     f.who.ids = {m.id()};
     f.how = how;
     f.lasts = draw(random_, std::chrono::milliseconds(1), std::chrono::milliseconds(100));
+    crash_as(m, f, is_in_call);
+}
+
+LOCKSTEP_DECL void call_faults::crash_as(machine& m, const fault& f, bool is_in_call) {
+    struck_.crashes(m, f, is_in_call);
     inject_(f);
 }
 
