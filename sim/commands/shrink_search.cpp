@@ -58,8 +58,11 @@ private:
         hooks.struck = &struck;
         const std::optional<finished_run> done = run_one(best_.what, hooks);
         if (!done) return false;
-        const parsed_scenario written = parse_scenario(done->written_out);
-        return written.wrong.empty() && (written.what.faults == best_.what.faults || try_one(written.what));
+        const parsed_scenario read = parse_scenario(done->written_out);
+        if (!read.wrong.empty()) return false;
+        scenario written = best_.what;  // the run may have had another `calm`; see start()
+        written.faults = read.what.faults;
+        return written.faults == best_.what.faults || try_one(written);
     }
 
     void reduce() {

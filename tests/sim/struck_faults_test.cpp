@@ -98,6 +98,7 @@ TEST_CASE("the search for a smaller run begins with the single hits") {
     const run_result failed = simulate(s, {});
     REQUIRE(failed.outcome.what != exit_class::passed);
     const auto written = commands::search_smaller({s, failed}, {1, 2, [] { return false; }});
+    CHECK(written.what.calm == s.calm);
     CHECK(!written.what.faults.empty());
     CHECK(std::ranges::all_of(written.what.faults, leaves_nothing_to_chance));
 }
