@@ -34,7 +34,8 @@ TEST_CASE("at least half of the runs of a directory have no overlapping faults")
     int runs = 0, overlapping = 0;
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
         const scenario s = draw_any(seed);
-        runs += s.workload == workload_kind::folder;
+        if (s.workload != workload_kind::folder) continue;
+        ++runs;
         overlapping += s.tuned.overlapping_faults;
     }
     CHECK(overlapping > 0);

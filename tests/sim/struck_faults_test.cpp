@@ -151,5 +151,7 @@ TEST_CASE("a wrong line of a single hit is refused") {
         {"when 7 meets start reset", "there is no such node"},
         {"when meets start fail-call 1 call 1 write users with EIO", "a fault cannot wait both for a cue and"},
     }));
-    CHECK_THAT(parse_scenario("scenario 1\nat 1s " + line).wrong, Catch::StartsWith("line 2: " + why));
+    const std::string wrong = parse_scenario("scenario 1\nat 1s " + line).wrong;
+    INFO(wrong);
+    CHECK(wrong.starts_with("line 2: " + why));
 }
