@@ -36,7 +36,7 @@ private:
     static constexpr int poll_ms = 200;
     /// The reductions end after this many runs in vain for each step that is left.
     static constexpr std::uint64_t patience = 10;
-    /// The fewer single faults are left, the fewer runs fail by chance. So the last few get as many runs as this many steps.
+    /// With few faults, few runs fail by chance. So the last faults get as much patience as this many steps.
     static constexpr std::uint64_t few_faults_steps = 20;
     /// A smaller run may need this much longer to fail.
     static constexpr duration leeway = std::chrono::milliseconds(500);

@@ -12,8 +12,8 @@
 
 namespace lockstep::sim {
 
-/// Whether two runs are judged by the same promise. Without `overlapping-faults`, stricter checkers would apply. Without
-/// `spaced-faults`, they would apply to faults that overlap. Either could fail a run in which the product is right.
+/// Whether two runs are judged by the same promise. Without `overlapping-faults`, stricter checkers would apply.
+/// Without `spaced-faults`, they would apply to faults that overlap. Either could fail a correct product.
 inline bool has_same_tier(const scenario& a, const scenario& b) noexcept {
     return a.tuned.spaced_faults == b.tuned.spaced_faults && a.tuned.overlapping_faults == b.tuned.overlapping_faults;
 }

@@ -1,5 +1,5 @@
-// Writes down the faults that really strike in a run, each as one line without chance in it. A line such as `fail-calls`
-// draws all its hits anew when any other line is left out, so the shrinker begins with these lines instead.
+// Writes down the faults that really strike in a run, each as one line without chance in it. The shrinker begins with
+// these, because a line such as `fail-calls` draws all its hits anew when any other line is left out.
 #pragma once
 
 #include <sim/computer/machine.hpp>
