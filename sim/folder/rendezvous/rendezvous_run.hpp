@@ -30,6 +30,7 @@ public:
             has_applied_ = true;
         };
         w_.add_checker(*this);
+        if (hooks_.struck) plan_.write_struck_to(*hooks_.struck);
         if (hooks_.after_event) w_.set_after_event(hooks_.after_event);
         if (hooks_.prepare) hooks_.prepare(w_);
         if (hooks_.trace) trace_with(*hooks_.trace);
