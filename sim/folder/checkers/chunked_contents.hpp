@@ -1,9 +1,8 @@
-// The committed tree, and every chunked content that was ever committed, for the checkers of thin files.
+// The committed tree, and every chunked content that was ever committed, for the checkers of contents.
 #pragma once
 
 #include <sim/folder/checkers/needed_chunks.hpp>
 
-#include <lockstep/content/manifest.hpp>
 #include <lockstep/folder/codec/command.hpp>
 #include <lockstep/folder/tree/apply.hpp>
 #include <lockstep/raft/entry.hpp>
@@ -14,16 +13,13 @@
 
 namespace lockstep::sim {
 
-struct chunked_content {
+struct chunked_content : content_chunks {
     std::string path;  ///< the first that it had
     std::uint64_t size = 0;
-    std::vector<content_hash> data;
     std::vector<content_hash> new_data;  ///< the chunks that no earlier content has
     node_id author;                      ///< of the first command
-    log_index first, last;               ///< commands with this content
-    std::vector<log_index> versions;     ///< those of them that the tree took
-    std::vector<content_hash> pieces{};  ///< of its chunk list, if that is too long for the manifest
-    content_hash manifest{};
+    log_index first;                     ///< the index of that command
+    std::vector<log_index> versions;     ///< the commands with this content that the tree took
 };
 
 struct cut_content {
@@ -37,19 +33,20 @@ public:
 
     /// Call for each entry that any node applies. Only the first call for an index has an effect.
     void applied(const raft::entry& e) {
-        if (e.index != at_ + 1) return;
+        if (!is_next(e)) return;
         at_ = e.index;
         if (e.kind != raft::entry_kind::command) return;
         const auto command = decode_command(e.data);
         if (!command) return;
         const folder::tree before = tree_;
         folder::apply(tree_, e.index, *command);
-        if (command->chunked) add(*command);
+        if (command->chunked && !find(command->hash)) add(*command);
         diff(before, tree_, [this](entry_id, const folder::entry*, const folder::entry* now) {
             if (now && now->content_version == at_ && find(now->hash)) contents_.at(now->hash).versions.push_back(at_);
         });
     }
 
+    bool is_next(const raft::entry& e) const noexcept { return e.index == at_ + 1; }
     const folder::tree& tree() const noexcept { return tree_; }
     /// Null unless a chunked content with this hash was committed.
     const chunked_content* find(const content_hash& hash) const {
@@ -79,12 +76,7 @@ public:
 private:
     void add(const folder::command& command) {
         chunked_content& c = contents_[command.hash];
-        if (std::exchange(c.last, at_) != log_index{}) return;
-        c = {command.path, command.size, needed_.data_of(command), {}, command.session.node, at_, at_, {}};
-        c.manifest = sha256(command.content.view());
-        const auto manifest = content::decode_manifest(command.content.view());
-        if (manifest && manifest->level != 1)
-            for (const content::chunk_ref& piece : manifest->refs) c.pieces.push_back(piece.hash);
+        c = {needed_.of(command), command.path, command.size, {}, command.session.node, at_, {}};
         for (const content_hash& chunk : c.data) {
             std::vector<content_hash>& owners = owners_[chunk];
             if (owners.empty()) c.new_data.push_back(chunk);

@@ -44,14 +44,13 @@ public:
         const bool was_undecided = undecided_[node].erase(e.index) != 0;
         if (e.kind != raft::entry_kind::command || !is_chunked_command(e.data.view())) return;
         const auto command = decode_command(e.data);
-        const auto names = command ? needed_.of(*command) : std::vector<content_hash>();
-        if (names.empty() || (!was_undecided && is_excused_ && is_excused_(node, e.index, command->size))) return;
+        if (!command || (!was_undecided && is_excused_ && is_excused_(node, e.index, command->size))) return;
         world_.judged(checker_id::chunks_before_apply);
         ++looks_;
         const auto is_accounted_for = [&](const content_hash& name) {
             return holds_(node, name) || (is_destroyed && is_destroyed(name, command->session.node));
         };
-        if (std::ranges::all_of(names, is_accounted_for)) return;
+        if (needed_.of(*command).all(is_accounted_for)) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " applies index " +
                                                  std::to_string(e.index.value) + " without the chunks of " +
                                                  command->path);

@@ -1,19 +1,14 @@
-// Checks that every content in the committed tree is always on a majority of disks, in the log or
-// as chunks in packs and plain files. A disk counts as a holder if a fault has taken that content. So does a
-// disk whose own user has changed the file.
-// The rest of the majority must still have it. After a change of the voters, a majority of the earlier voters is
-// enough for their entries, until a member is dropped: a demoted member still serves its chunks.
+// Checks that every content in the committed tree is always on a majority of disks, in the log or as chunks in packs
+// and plain files. After a change of the voters, a majority of the earlier voters is enough for their entries, until a
+// member is dropped: a demoted member still serves its chunks.
 // A witness stands in for one holder of an entry that it got before the commit, until enough data voters have it.
 // Source: docs/internals/decisions/0015, 0016 and 0035.
 #pragma once
 
 #include <sim/core/world.hpp>
-#include <sim/folder/checkers/needed_chunks.hpp>
+#include <sim/folder/checkers/chunked_contents.hpp>
 
-#include <lockstep/folder/codec/command.hpp>
-#include <lockstep/folder/tree/apply.hpp>
 #include <lockstep/raft/configuration.hpp>
-#include <lockstep/raft/entry.hpp>
 
 #include <functional>
 #include <map>
@@ -39,22 +34,17 @@ public:
 
     /// Without `founders`, all machines vote from the beginning.
     explicit content_checker(look l, const std::vector<node_id>& founders = {}, needed_chunks needed = {})
-        : look_(std::move(l)), needed_(needed), members_(founders.begin(), founders.end()) {
+        : look_(std::move(l)), contents_(needed), members_(founders.begin(), founders.end()) {
         voter_sets_[voters_ = members_] = in_force;
     }
 
     /// Call for each entry that any node applies. Only the first call for an index has an effect.
     void applied(const raft::entry& e) {
-        if (e.index != at_ + 1) return;
-        at_ = e.index;
-        if (e.kind == raft::entry_kind::configuration)
-            return configured(raft::decode_configuration(e.data.view()).value());
-        if (e.kind != raft::entry_kind::command) return;
-        const auto command = decode_command(e.data);
-        if (!command) return;
-        folder::apply(committed_, e.index, *command);
-        if (const auto names = needed_.of(*command); !names.empty()) chunks_.try_emplace(names.front(), names);
+        if (e.kind == raft::entry_kind::configuration && contents_.is_next(e))
+            configured(e.index, raft::decode_configuration(e.data.view()).value());
+        contents_.applied(e);
     }
+    const chunked_contents& contents() const noexcept { return contents_; }
 
     /// Call when a witness is sent this entry before its commit.
     void stands_in(log_index index) { on_witness_.insert(index); }
@@ -69,7 +59,7 @@ public:
 
     void check(world& w) {
         const auto views = look_();
-        committed_.for_each([&](const folder::entry& e) {
+        contents_.tree().for_each([&](const folder::entry& e) {
             if (e.type != folder::entry_type::directory && e.size != 0 && !w.failed()) check(w, views, e);
         });
     }
@@ -81,8 +71,8 @@ private:
     static constexpr std::uint64_t every = 512;
     static constexpr log_index in_force{~std::uint64_t{0}};
 
-    void configured(const raft::configuration& c) {
-        voter_sets_[voters_] = at_;
+    void configured(log_index at, const raft::configuration& c) {
+        voter_sets_[voters_] = at;
         if (std::erase_if(members_, [&](node_id id) { return !c.members.contains(id); }) != 0) voter_sets_.clear();
         for (const auto& [id, member] : c.members) {
             if (member.kind == member_kind::data) members_.insert(id);
@@ -113,7 +103,7 @@ private:
             if (2 * holders > voters) return;
         }
         w.fail(exit_class::correctness,
-               "the content of " + committed_.path_of(e.id).value_or("?") + ", committed at index " +
+               "the content of " + contents_.tree().path_of(e.id).value_or("?") + ", committed at index " +
                    std::to_string(e.content_version.value) + ", is on " + std::to_string(holders) + " of " +
                    std::to_string(voters) + " nodes",
                "a content is on a minority");
@@ -122,27 +112,19 @@ private:
     /// A node that is down is assumed to hold the inline contents of its log and snapshot as last seen.
     bool holds(const content_view& v, const folder::entry& e) const {
         if (e.content_version <= v.lost_up_to) return true;
-        if (!v.known && e.manifest.empty()) return v.durable >= e.content_version;
-        if (e.manifest == content_hash{})
-            return (e.content_version > v.base && e.content_version <= v.durable) || v.stored(e.hash);
-        const auto names = chunks_.find(e.manifest);
-        if (names == chunks_.end()) return false;
-        for (const auto& name : names->second)
-            if (!v.stored(name)) return false;
-        return true;
+        if (!e.manifest.empty()) return contents_.find(e.hash)->all(v.stored);
+        const bool is_logged = (!v.known || e.content_version > v.base) && e.content_version <= v.durable;
+        return is_logged || v.stored(e.hash);
     }
 
     look look_;
-    needed_chunks needed_;
+    chunked_contents contents_;
     std::set<node_id> members_;  ///< those with data
     std::set<node_id> witnesses_;
     std::set<node_id> voters_;
     std::set<log_index> on_witness_;
     /// Each set of voters since the last drop, and the index that ended it. An empty one means all machines.
     std::map<std::set<node_id>, log_index> voter_sets_;
-    folder::tree committed_;
-    log_index at_;
-    map_by_hash<std::vector<content_hash>> chunks_;  ///< by manifest: its own hash and those of its chunks
     std::uint64_t events_ = 0;
     std::uint64_t looks_ = 0;
 };

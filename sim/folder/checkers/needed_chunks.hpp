@@ -8,9 +8,9 @@
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/folder/tree/command.hpp>
 
+#include <algorithm>
 #include <array>
 #include <bit>
-#include <iterator>
 #include <map>
 #include <vector>
 
@@ -37,6 +37,14 @@ inline std::vector<content_hash> chunks_of(byte_view rest, const content::chunki
     return names;
 }
 
+struct content_chunks {
+    std::vector<content_hash> list;  ///< the manifest, and the pieces of the list if that is too long for the manifest
+    std::vector<content_hash> data;
+
+    bool all(const auto& is) const { return std::ranges::all_of(list, is) && std::ranges::all_of(data, is); }
+    bool any(const auto& is) const { return std::ranges::any_of(list, is) || std::ranges::any_of(data, is); }
+};
+
 class needed_chunks {
 public:
     /// Knows no contents, and so names no chunks behind the pieces of a list.
@@ -44,20 +52,15 @@ public:
     /// `history` must outlive this object. `cuts` are the sizes that all nodes use.
     needed_chunks(const edit_history& history, content::chunking cuts) : history_(&history), cuts_(cuts) {}
 
-    /// The manifest, the pieces of its list if it has any, and the content's chunks. Empty if there is no manifest.
-    std::vector<content_hash> of(const folder::command& command) const {
+    /// Empty if there is no manifest. Pieces lead to no data if no user wrote the content, which provenance reports.
+    content_chunks of(const folder::command& command) const {
         if (!command.chunked) return {};
         const auto manifest = content::decode_manifest(command.content.view());
         if (!manifest) return {};
-        std::vector<content_hash> names{sha256(command.content.view())};
-        for (const content::chunk_ref& ref : manifest->refs) names.push_back(ref.hash);
-        if (manifest->level != 1) std::ranges::copy(data_of(command), std::back_inserter(names));
-        return names;
-    }
-    /// Only the content's chunks. Empty for a content that no user wrote, which provenance reports.
-    std::vector<content_hash> data_of(const folder::command& command) const {
-        std::vector<content_hash>& chunks = known_[command.hash];
-        if (history_ && chunks.empty()) chunks = chunks_of(history_->bytes_of(command.hash), cuts_);
+        content_chunks chunks{{sha256(command.content.view())}, {}};
+        for (const content::chunk_ref& ref : manifest->refs)
+            (manifest->level == 1 ? chunks.data : chunks.list).push_back(ref.hash);
+        if (manifest->level != 1 && history_) chunks.data = chunks_of(history_->bytes_of(command.hash), cuts_);
         return chunks;
     }
     const content::chunking& cuts() const noexcept { return cuts_; }
@@ -65,7 +68,6 @@ public:
 private:
     const edit_history* history_ = nullptr;
     content::chunking cuts_;
-    mutable map_by_hash<std::vector<content_hash>> known_;
 };
 
 }  // namespace lockstep::sim

@@ -60,7 +60,6 @@ public:
         log_index& applied = machines_.at(id).applied;
         machines_.at(id).replays = e.index <= applied;
         applied = std::max(applied, e.index);
-        if (is_thin_run_ || tuned_.node.history.enabled) contents_.applied(e);
         if (e.kind == raft::entry_kind::configuration && e.index >= last_configuration_)
             authors_.committed(e.index, raft::decode_configuration(e.data.view()).value());
         if (is_thin_run_ && is_own(id, e)) authors_.applied_by_author(e.index);
@@ -120,9 +119,11 @@ public:
     /// Whether the node's history must give this version. One of thin size may need peers.
     bool must_serve(node_id id, const folder::entry& file, bool reaches_all) {
         if (has_parts(tuned_, id) && !file.manifest.empty()) return false;  // it may never have needed it
-        if (file.content_version <= losses_.at(id).replaced_at() || is_hit(id, file)) return false;
-        if (faults_.troubles(id, world_.now() - change_noticed_within, {fault_kind::root_gone})) return false;
         const chunked_content* const c = contents_.find(file.hash);
+        const auto& was_hit = chunks_on(id).was_hit;
+        if (file.content_version <= losses_.at(id).replaced_at() || was_hit(file.hash) || (c && c->any(was_hit)))
+            return false;
+        if (faults_.troubles(id, world_.now() - change_noticed_within, {fault_kind::root_gone})) return false;
         if (!c || c->size < thin_bytes_min() || !has_budgets(tuned_)) return true;
         return std::ranges::all_of(c->data, [&](const content_hash& chunk) {
             if (!reaches_all) return chunks_on(id).has(chunk, disk_chunks::reach::packs);
@@ -221,7 +222,7 @@ private:
         return has_author ? is_excused(author) : std::ranges::any_of(nodes, is_excused);
     }
     bool is_destroyed(const folder::command& command, const std::vector<node_id>& nodes) {
-        return command.chunked && std::ranges::any_of(needed_.data_of(command), [&](const content_hash& chunk) {
+        return command.chunked && std::ranges::any_of(needed_.of(command).data, [&](const content_hash& chunk) {
                    return is_destroyed(chunk, command.session.node, nodes);
                });
     }
@@ -311,30 +312,19 @@ private:
         return chunks_on(id).has(chunk, disk_chunks::reach::packs);
     }
 
-    /// Whether damage has hit a chunk of the file, or of its chunk list.
-    bool is_hit(node_id id, const folder::entry& file) {
-        const auto& was_hit = chunks_on(id).was_hit;
-        const chunked_content* const c = contents_.find(file.hash);
-        if (was_hit(file.hash) || was_hit(file.manifest)) return true;
-        return c && (std::ranges::any_of(c->data, was_hit) || std::ranges::any_of(c->pieces, was_hit));
-    }
-
     /// Whether the node has had the file's manifest and all pieces of its chunk list.
     bool has_had_list(node_id id, const folder::entry& file) {
         const auto has_had = [&](const content_hash& chunk) {
             return holds(id, chunk) || has_held(id, chunk, file.content_version);
         };
-        return has_had(file.manifest) && std::ranges::all_of(contents_.find(file.hash)->pieces, has_had);
+        return std::ranges::all_of(contents_.find(file.hash)->list, has_had);
     }
 
     bool must_keep(node_id id, const content_hash& hash) {
         const chunked_content& content = *contents_.find(hash);
-        const auto& was_hit = chunks_on(id).was_hit;
-        if (!keeper_since(id, content.first) || was_hit(content.manifest) ||
-            std::ranges::any_of(content.pieces, was_hit) || std::ranges::any_of(content.data, was_hit))
-            return false;
-        bool is_needed = std::ranges::any_of(contents_.find(hash)->versions,
-                                             [&](log_index version) { return past_.owes_version(id, version); });
+        if (!keeper_since(id, content.first) || content.any(chunks_on(id).was_hit)) return false;
+        bool is_needed =
+            std::ranges::any_of(content.versions, [&](log_index version) { return past_.owes_version(id, version); });
         if (is_needed) world_.judged(checker_id::never_destroys_undo);
         contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
             if (e.hash != hash || e.manifest.empty() || e.content_version > applied) return;
@@ -369,12 +359,12 @@ private:
     find_node node_;
     bool is_thin_run_ = has_thin_sizes(tuned_);
     needed_chunks needed_;
-    chunked_contents contents_{needed_};
     std::map<node_id, watched> machines_;
     log_index committed_;  ///< before the log write that is being observed
     log_index last_configuration_;
     std::map<std::pair<log_index, lockstep::term>, folder::command> sent_;  ///< the chunked ones
     content_checker on_majority_;
+    const chunked_contents& contents_ = on_majority_.contents();
     authors_copy authors_;
     chunks_before_apply before_apply_{world_,
                                       [this](node_id id, const content_hash& chunk) { return holds(id, chunk); },
