@@ -30,8 +30,8 @@ public:
     chunks_before_apply(const chunks_before_apply&) = delete;
     chunks_before_apply& operator=(const chunks_before_apply&) = delete;
 
-    /// Optional. Tells whether users have destroyed a chunk of this author's command on all members.
-    std::function<bool(const content_hash&, node_id author)> is_destroyed;
+    /// Optional. Tells whether users have destroyed a chunk on all members.
+    std::function<bool(const content_hash&)> is_destroyed;
 
     /// Call when the entries from `first` to `last` become durable. `committed` is the cluster's index before that.
     void logged(node_id node, log_index first, log_index last, log_index committed) {
@@ -48,7 +48,7 @@ public:
         world_.judged(checker_id::chunks_before_apply);
         ++looks_;
         const auto is_accounted_for = [&](const content_hash& name) {
-            return holds_(node, name) || (is_destroyed && is_destroyed(name, command->session.node));
+            return holds_(node, name) || (is_destroyed && is_destroyed(name));
         };
         if (needed_.of(*command).all(is_accounted_for)) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " applies index " +

@@ -37,9 +37,7 @@ public:
           node_(std::move(node)), needed_(history, tuned_.node.cuts),
           on_majority_([this] { return views(); }, founders_of(what), needed_),
           authors_(contents_, founders_of(what), std::bind_front(&stored_contents::keeper_since, this)) {
-        before_apply_.is_destroyed = [this](const content_hash& chunk, node_id author) {
-            return is_destroyed(chunk, author, sound_members());
-        };
+        before_apply_.is_destroyed = [this](const content_hash& chunk) { return is_destroyed(chunk, keepers(chunk)); };
     }
 
     void watch(machine& m) {
@@ -167,19 +165,13 @@ public:
         return false;
     }
 
-    /// The paths of current versions that users have destroyed: each of `nodes` that had a chunk of such a version has
-    /// lost it to its own user. It first checks the majority, since the caller may replace the evidence.
+    /// The paths of current versions that users have destroyed on all `nodes`. It first checks the majority, since the
+    /// caller may replace the evidence.
     std::vector<std::string> destroyed_versions(const std::vector<node_id>& nodes) {
         std::vector<std::string> paths;
         on_majority_.check(world_);
         contents_.for_each_current([&](const folder::entry& e, const chunked_content& c) {
-            const auto is_gone = [&](const content_hash& chunk) {
-                const auto has_lost = [&](node_id id) {
-                    return sound_member(id) && has_held(id, chunk, e.content_version) &&
-                           !chunks_on(id).is_excused(chunk);
-                };
-                return is_destroyed(chunk, c.author, nodes) && std::ranges::none_of(nodes, has_lost);
-            };
+            const auto is_gone = [&](const content_hash& chunk) { return is_destroyed(chunk, nodes); };
             if (std::ranges::any_of(c.data, is_gone)) paths.push_back(contents_.tree().path_of(e.id).value());
         });
         return paths;
@@ -201,7 +193,6 @@ private:
         bool replays = false;  ///< an earlier process has applied the present entry too
         log_index logged;
         std::set<log_index> logged_when_full;  ///< committed entries, which may have come without their contents
-        map_by_hash<log_index> held_at;        ///< `applied` when the disk was last seen with each chunk
         std::uint64_t user_changes = 0;
         time_point quiet_since{};
 
@@ -213,23 +204,23 @@ private:
         }
     };
 
-    /// None of `nodes` has the chunk, and a user has destroyed it on one. The author's copy must have gone that way too.
-    bool is_destroyed(const content_hash& chunk, node_id author, const std::vector<node_id>& nodes) {
-        const auto is_excused = [&](node_id id) { return chunks_on(id).is_excused(chunk); };
-        if (!has_budgets(tuned_) || std::ranges::any_of(nodes, [&](node_id id) { return chunks_on(id).has(chunk); }))
-            return false;
-        const bool has_author = sound_member(author) && std::ranges::contains(nodes, author);
-        return has_author ? is_excused(author) : std::ranges::any_of(nodes, is_excused);
+    /// None of `nodes` has the chunk, and a user has destroyed it on one. never_destroys and authors_copy show that the
+    /// nodes themselves have dropped no copy.
+    // Excuse: "A file without a spare copy is overwritten on every node at once."
+    bool is_destroyed(const content_hash& chunk, const std::vector<node_id>& nodes) {
+        return has_budgets(tuned_) &&
+               std::ranges::none_of(nodes, [&](node_id id) { return chunks_on(id).has(chunk); }) &&
+               std::ranges::any_of(nodes, [&](node_id id) { return chunks_on(id).is_excused(chunk); });
     }
     bool is_destroyed(const folder::command& command, const std::vector<node_id>& nodes) {
-        return command.chunked && std::ranges::any_of(needed_.of(command).data, [&](const content_hash& chunk) {
-                   return is_destroyed(chunk, command.session.node, nodes);
-               });
+        return std::ranges::any_of(needed_.of(command).data,
+                                   [&](const content_hash& chunk) { return is_destroyed(chunk, nodes); });
     }
-    std::vector<node_id> sound_members() {
+    /// The data members that no fault has made forget the chunk.
+    std::vector<node_id> keepers(const content_hash& chunk) {
         std::vector<node_id> nodes;
         for (const auto& [id, w] : machines_)
-            if (sound_member(id)) nodes.push_back(id);
+            if (keeper_since(id, log_index(1)) && !w.chunks->was_hit(chunk)) nodes.push_back(id);
         return nodes;
     }
 
@@ -291,33 +282,15 @@ private:
     disk_chunks* keeper_since(node_id id, log_index index) {
         return is_data_member(id) && losses_.at(id).replaced_at() < index ? &chunks_on(id) : nullptr;
     }
-    /// Null unless the node is a data member from which no fault has taken a chunk.
-    disk_chunks* sound_member(node_id id) {
-        return losses_.at(id).has_damaged_chunks() ? nullptr : keeper_since(id, log_index(1));
-    }
-    /// Whether the node was seen with the chunk after it had applied that index.
-    bool has_held(node_id id, const content_hash& chunk, log_index since) {
-        return machines_.at(id).held_at[chunk] >= since;
-    }
 
     /// Without budgets, only the packs count, and a running node must also know of the chunk.
     bool holds(node_id id, const content_hash& chunk) {
-        watched& w = machines_.at(id);
-        const bool is_there = is_thin_run_ && w.chunks->has(chunk);
-        if (is_there) w.held_at[chunk] = w.applied;
-        if (w.chunks->was_hit(chunk)) return true;
-        if (has_budgets(tuned_)) return w.chunks->is_excused(chunk) || is_there;
+        disk_chunks& disk = chunks_on(id);
+        if (has_budgets(tuned_)) return disk.has_or_is_excused(chunk);
+        if (disk.was_hit(chunk)) return true;
         const Node* const node = node_(id);
         if (node && node->core() && node->chunks().works()) return node->chunks().holds(chunk);
-        return chunks_on(id).has(chunk, disk_chunks::reach::packs);
-    }
-
-    /// Whether the node has had the file's manifest and all pieces of its chunk list.
-    bool has_had_list(node_id id, const folder::entry& file) {
-        const auto has_had = [&](const content_hash& chunk) {
-            return holds(id, chunk) || has_held(id, chunk, file.content_version);
-        };
-        return std::ranges::all_of(contents_.find(file.hash)->list, has_had);
+        return disk.has(chunk, disk_chunks::reach::packs);
     }
 
     bool must_keep(node_id id, const content_hash& hash) {
@@ -329,8 +302,8 @@ private:
         contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
             if (e.hash != hash || e.manifest.empty() || e.content_version > applied) return;
             // A full disk may have taken the entry without its chunk list. The node cannot know the chunks then.
-            is_needed =
-                is_needed || !machines_.at(id).logged_when_full.contains(e.content_version) || has_had_list(id, e);
+            is_needed = is_needed || !machines_.at(id).logged_when_full.contains(e.content_version) ||
+                        std::ranges::all_of(content.list, std::bind_front(&stored_contents::holds, this, id));
         });
         return is_needed;
     }
