@@ -25,13 +25,18 @@ struct spare_budget {
             bool is_unreadable = false;
         };
         std::map<log_index, use, std::greater<>> newest_first;
+        bool is_any_hit = false;
         contents.for_each_current([&](const folder::entry& e, const chunked_content& c) {
-            if (c.size < thin_bytes_min) return;
+            // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
+            const bool is_hit = c.any(disk.was_hit);
+            is_any_hit = is_any_hit || is_hit;
+            if (is_hit || c.size < thin_bytes_min) return;
             use& u = newest_first[c.versions.back()];
             u = {&c, std::max(u.version, e.content_version), u.is_unreadable || (e.mode & may_read) == 0};
         });
         // After its newest file has gone, the age of a content depends on whether the node has seen that file.
-        const bool is_ordered = std::ranges::all_of(newest_first, [](auto& u) { return u.first == u.second.version; });
+        const bool is_ordered =
+            !is_any_hit && std::ranges::all_of(newest_first, [](auto& u) { return u.first == u.second.version; });
         const bool is_in_clones = clones && bytes != all_spares;
         const auto within = is_in_clones ? disk_chunks::reach::content_files : disk_chunks::reach::packs;
         std::uint64_t offered = 0, chosen = 0;

@@ -138,7 +138,7 @@ public:
             return {};
         const bool may_be_thin = c.log_format >= shapes_log_format && c.count(member_kind::data, c.members) > 1;
         for (auto& [id, w] : machines_) {
-            if (!is_data_member(id) || losses_.at(id).has_damaged_chunks() || !node_(id)) continue;
+            if (!is_data_member(id) || !node_(id)) continue;
             const spare_budget budget{may_be_thin ? budget_of(tuned_, id) : all_spares, thin_bytes_min(),
                                       first_disk(tuned_, id).clones};
             world_.judged(checker_id::spare_budget);

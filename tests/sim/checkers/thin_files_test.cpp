@@ -190,6 +190,14 @@ TEST_CASE("the spares at rest are the newest that fit") {
     CHECK(difference({.bytes = 0, .clones = true}, 0) == "no spare for old of index 2");
 }
 
+TEST_CASE("damage excuses a missing spare only while the tree has the damaged content") {
+    thin_bench b;
+    const std::string_view hit = GENERATE("new", "a former version");
+    b.chunks.was_hit = [&](const content_hash& chunk) { return chunk == thin_bench::hash(hit); };
+    b.pack("old");
+    CHECK(spare_budget{6}.difference(b.contents, b.chunks, 3).empty() == (hit == "new"));
+}
+
 TEST_CASE("only an entry that was committed before it was logged may come without its chunks") {
     thin_bench b;
     chunks_before_apply checker(
