@@ -21,6 +21,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <set>
 #include <string>
 #include <vector>
@@ -52,29 +53,23 @@ public:
     void workload_ended() { workload_ended_ = w_.now(); }
     /// Each node that takes part gets one more edit.
     void save_last_files() {
-        for (std::size_t i = 0; i < run_.machines().size(); ++i) {
-            const node_id id = run_.machines()[i]->id();
-            planned_edit last{{}, id, ~std::uint64_t{0}, 0, {}};
-            last.what = {edit_verb::write, last_file_of(id), {}, 100};
-            if (run_.takes_part(id) && has_files(id)) of_.users[i]->user.start({last});
-        }
+        for (const node_id id : nodes_with_files())
+            users_on(id).user.start({{{}, id, ~std::uint64_t{0}, 0, {edit_verb::write, last_file_of(id), {}, 100}}});
     }
 
     /// Returns an empty string once every edit has been detected, decided and written on all nodes.
     std::string stuck() {
         if (run_.leader() == no_node) return "no leader";
         if (of_.copies.is_running()) return "a copy goes on beside its original";
-        for (auto& m : run_.machines())
-            if (const auto& user = of_.users[m->id().value - 1]->privately;
-                user && run_.takes_part(m->id()) && node_of(*m))
-                user->release_withheld(node_of(*m)->status());
+        for (const node_id id : data_nodes())
+            if (users_on(id).privately && running(id)) users_on(id).privately->release_withheld(running(id)->status());
         if (const node_type* const node = running(run_.leader())) replace_destroyed_versions(*node);
         if (std::string why = of_.admin.stuck(); !why.empty() && !run_.are_some_left_out()) return why;
         std::vector<node_status> all;
         std::string state;
         for (auto& m : run_.machines()) {
             if (!run_.takes_part(m->id())) continue;
-            node_type* node = node_of(*m);
+            node_type* node = running(m->id());
             if (!node) return "a node is down";
             all.push_back(node->status());
             unwritable_[m->id()] = all.back().unwritable;
@@ -102,6 +97,7 @@ public:
     }
 
     /// A destroyed content holds up all edits only while its entry is undecided, and those of its author before that.
+    // Excuse: "A file without a spare copy is overwritten on every node at once."
     bool needs_left_out() {
         const std::vector<node_id> nodes = data_nodes();
         if (of_.contents.wait_for_destroyed_entry(nodes)) return true;
@@ -110,9 +106,7 @@ public:
         if (authors == nodes && of_.contents.destroyed_versions(nodes).empty()) return false;
         for (const node_id id : nodes)
             for (const node_id author : authors)
-                if (!run_.machines()[id.value - 1]->disk().find(std::string(run_type::root_path) + "/" +
-                                                                last_file_of(author)))
-                    return false;
+                if (!disk_of(id).find(std::string(run_type::root_path) + "/" + last_file_of(author))) return false;
         return true;
     }
 
@@ -123,7 +117,7 @@ public:
             text = members_in_words(members()) + "last refusal: " + of_.place.last_refusal + "; ";
         for (auto& m : run_.machines()) {
             if (!m->in_service()) continue;
-            node_type* node = node_of(*m);
+            node_type* node = running(m->id());
             text += "node " + std::to_string(m->id().value) + " ";
             if (run_.is_left_out(m->id())) text += "left out ";
             if (!node) {
@@ -133,10 +127,9 @@ public:
             const node_status s = node->status();
             text += status_in_words(s, run_.out_of_reach(m->id()));
             if (node->sync() && s.synced != s.commit) text += " (" + node->sync()->explain() + ")";
-            const std::size_t i = static_cast<std::size_t>(m->id().value - 1);
-            if (!of_.users[i]->user.idle()) text += ", its user is not done";
-            if (!of_.users[i]->racer.idle()) text += ", its racing user is not done";
-            if (!of_.users[i]->asker.idle()) text += ", no barrier passed";
+            if (!users_on(m->id()).user.idle()) text += ", its user is not done";
+            if (!users_on(m->id()).racer.idle()) text += ", its racing user is not done";
+            if (!users_on(m->id()).asker.idle()) text += ", no barrier passed";
             if (const auto wanted = state_wanted(m->id()); s.state != wanted) text += ", expected state " + wanted;
             text += "; ";
         }
@@ -145,24 +138,31 @@ public:
 
     /// The nodes with data that take part.
     std::vector<node_id> data_nodes() const {
-        std::vector<node_id> nodes;
-        for (const auto& m : run_.machines())
-            if (run_.takes_part(m->id()) && members().has_data(m->id())) nodes.push_back(m->id());
+        std::vector<node_id> nodes = nodes_with_files();
+        std::erase_if(nodes, [this](node_id id) { return !members().has_data(id); });
         return nodes;
     }
 
     std::string committed_path(node_id id, const std::string& path) const {
-        const node_type* node =
-            id.value <= what_.tuned.disks_without_case ? node_of(*run_.machines()[id.value - 1]) : nullptr;
+        const node_type* node = ignores_case(id) ? running(id) : nullptr;
         return node && unwritable_.contains(id) ? sim::committed_path(*node, unwritable_.at(id), path) : path;
     }
 
 private:
     static std::string last_file_of(node_id id) { return "last of " + std::to_string(id.value); }
     const census& members() const { return of_.place.members(); }
-    bool has_files(node_id id) const { return members().kind_of(id) != member_kind::witness; }
+    machine_users& users_on(node_id id) const { return *of_.users[id.value - 1]; }
+    sim_disk& disk_of(node_id id) const { return run_.machines()[id.value - 1]->disk(); }
+    bool ignores_case(node_id id) const { return id.value <= what_.tuned.disks_without_case; }
     node_type* running(node_id id) const { return run_.program_of(id) ? &run_.program_of(id)->node : nullptr; }
-    node_type* node_of(const machine& m) const { return running(m.id()); }
+    /// Of the nodes that take part.
+    std::vector<node_id> nodes_with_files() const {
+        std::vector<node_id> nodes;
+        for (const auto& m : run_.machines())
+            if (run_.takes_part(m->id()) && members().kind_of(m->id()) != member_kind::witness)
+                nodes.push_back(m->id());
+        return nodes;
+    }
 
     std::string why_not_at_rest(const node_status& s) const {
         if (run_.are_some_left_out()) return {};
@@ -173,18 +173,17 @@ private:
     }
 
     std::string why_users_wait() {
-        for (std::size_t i = 0; i < run_.machines().size(); ++i) {
-            const node_id id = run_.machines()[i]->id();
-            if (!run_.takes_part(id) || !has_files(id)) continue;
-            if (!of_.users[i]->user.idle()) return "a user is not done";
+        for (const node_id id : nodes_with_files()) {
+            machine_users& users = users_on(id);
+            if (!users.user.idle()) return "a user is not done";
             if (!of_.locks.is_done(id)) return "a waiter for the lock has not had its turn";
-            if (!of_.users[i]->racer.idle()) return "a racing user is not done";
+            if (!users.racer.idle()) return "a racing user is not done";
             // The nodes have settled with the rule. Without it, their directories must become equal.
-            if (of_.users[i]->privately && !of_.users[i]->privately->remove_rules()) return "ignore rules remain";
+            if (users.privately && !users.privately->remove_rules()) return "ignore rules remain";
             // A lone node has no other disk to differ from, and may poll.
-            if (of_.users[i]->privately && running(id)->committed().resolve(folder::ignore_file_name))
+            if (users.privately && running(id)->committed().resolve(folder::ignore_file_name))
                 return "ignore rules are still committed";
-            if (!of_.users[i]->asker.idle()) return "no barrier passes";
+            if (!users.asker.idle()) return "no barrier passes";
         }
         return {};
     }
@@ -195,11 +194,11 @@ private:
         if (!difference().empty()) return "trees differ";
         if (!run_.are_some_left_out() && !of_.contents.wrong_spares().empty())
             return "the spares are not the newest that fit";
-        for (auto& m : run_.machines()) {
-            const auto& feed = of_.users[m->id().value - 1]->feed;
-            if (!feed || !run_.takes_part(m->id()) || m->id().value <= what_.tuned.disks_without_case) continue;
+        for (const node_id id : data_nodes()) {
+            const auto& feed = users_on(id).feed;
+            if (!feed || ignores_case(id)) continue;
             if (!of_.trees.narrowed().empty()) continue;  // the feed has the cluster's modes
-            if (!feed->listing().equals(m->disk(), run_type::root_path))
+            if (!feed->listing().equals(disk_of(id), run_type::root_path))
                 return "a listing from the feed differs from the disk";
         }
         return purged_remains().empty() ? "" : "a purged version remains";
@@ -223,16 +222,17 @@ private:
         for (const std::string& path : of_.contents.destroyed_versions(data_nodes())) {
             if (!std::ranges::contains(s.unwritable.first, path, &skipped_path::path)) continue;
             of_.origins.replaces_destroyed(path);
-            of_.users[s.id.value - 1]->user.start({{{}, s.id, --last_edit_, 0, {edit_verb::write, path, {}, 100}}});
+            users_on(s.id).user.start({{{}, s.id, --last_edit_, 0, {edit_verb::write, path, {}, 100}}});
         }
     }
 
     /// A damaged file that nothing reads would differ for ever, so a user runs chmod. Returns false if there is none.
+    // Excuse: "damage that only a read reveals"
     bool touch_unnoticed_damage(node_id id) {
         const std::string name = of_.damage.unnoticed_on(id);
         if (name.empty()) return false;
         if (touched_.emplace(id, name).second)
-            of_.users[id.value - 1]->user.start({{{}, id, --last_edit_, 0, {edit_verb::chmod, name, {}, 0600}}});
+            users_on(id).user.start({{{}, id, --last_edit_, 0, {edit_verb::chmod, name, {}, 0600}}});
         return true;
     }
 
@@ -245,9 +245,7 @@ private:
     /// An edit of a large file does not count as a proposal while its chunks are still being sent.
     static bool is_sent(const transfer_status& t) { return t.what == "sending"; }
     std::string difference() const {
-        std::set<node_id> present;
-        for (const auto& m : run_.machines())
-            if (run_.takes_part(m->id()) && has_files(m->id())) present.insert(m->id());
+        const auto present = std::ranges::to<std::set<node_id>>(nodes_with_files());
         std::string what = of_.trees.difference(present);
         for (const node_id id : present)
             if (what.empty()) what = of_.rights.difference_on(id, of_.trees.narrowed());
@@ -256,9 +254,8 @@ private:
 
     /// Whether the node's disk is behind only by names that differ from others in case. The trees are then compared by
     /// committed_path().
-    bool lacks_names_only(const node_status& s) const {
-        return s.id.value <= what_.tuned.disks_without_case && sim::lacks_names_only(s);
-    }
+    // Excuse: "A disk that ignores case cannot hold two names that differ only in case"
+    bool lacks_names_only(const node_status& s) const { return ignores_case(s.id) && sim::lacks_names_only(s); }
     /// Whether the node is still busy scanning. A polling node rescans forever, so it counts as busy only if it has had
     /// pending hints for longer than `look_max`.
     bool looks_on(const node_status& s) {

@@ -8,8 +8,6 @@
 
 #include <map>
 #include <string>
-#include <utility>
-#include <vector>
 
 namespace lockstep::sim {
 
@@ -65,14 +63,13 @@ private:
     struct verdict {
         session_mark after;
         bool counts = false;
-        bool known = false;
     };
 
     /// Computes the expected result when the first node applies an index, and reuses it for the other nodes.
     const verdict& judge(const numbered_entry& e) {
-        if (e.index.value >= verdicts_.size()) verdicts_.resize(e.index.value + 1);
-        verdict& v = verdicts_[e.index.value];
-        if (v.known) return v;
+        const auto [known, is_new] = verdicts_.try_emplace(e.index);
+        verdict& v = known->second;
+        if (!is_new) return v;
         session_mark& now = sessions_[e.session.node];
         if (e.opens) {
             v.counts = e.session.number > now.number;
@@ -82,12 +79,11 @@ private:
             if (v.counts) ++now.last;
         }
         v.after = now;
-        v.known = true;
         return v;
     }
 
     std::map<node_id, session_mark> sessions_;
-    std::vector<verdict> verdicts_;  ///< by index
+    std::map<log_index, verdict> verdicts_;
 };
 
 }  // namespace lockstep::sim

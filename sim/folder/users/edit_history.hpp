@@ -63,10 +63,8 @@ public:
     }
     /// Records that a user deliberately discarded this content. This may happen before a slow writer has closed it.
     void given_up(byte_view content) {
-        const std::uint64_t k = key(content);
-        given_up_.insert(k);
-        const auto found = contents_.find(k);
-        if (found != contents_.end()) found->second.given_up = true;
+        given_up_.insert(key(content));
+        mark(key(content), &closed_content::given_up);
     }
     /// Whether a user has discarded this content, or moved a file with it.
     bool is_touched(const content_hash& hash) const {
@@ -76,10 +74,10 @@ public:
 
     /// Records that a file, open or closed, held this content after a user's write or a power failure.
     void stood(byte_view content) { stood_.try_emplace(key(content), content.begin(), content.end()); }
-    bool has_stood(const content_hash& hash) const { return stood_.contains(key(hash)); }
     /// The bytes of a content that has stood in a file; otherwise empty.
     byte_view bytes_of(const content_hash& hash) const {
-        return has_stood(hash) ? byte_view(stood_.at(key(hash))) : byte_view();
+        const auto found = stood_.find(key(hash));
+        return found == stood_.end() ? byte_view() : byte_view(found->second);
     }
     const std::map<std::uint64_t, byte_buffer>& all_that_stood() const noexcept { return stood_; }
     void decayed(decay what) { decays_.push_back(std::move(what)); }
@@ -89,7 +87,8 @@ public:
     }
     /// A user gave a directory this mode.
     void gave_mode(std::uint32_t mode) { modes_.insert(mode & 01777); }
-    /// A node that ends while it fills a read-only directory forgets that it has added the owner's rights (limits.md).
+    /// A node that ends while it fills a read-only directory forgets that it has added the owner's rights.
+    // Excuse: "A read-only directory that the node was filling may become writable for its owner"
     void may_have_opened(std::uint32_t mode) {
         const auto opens_to_it = [mode](std::uint32_t given) { return (given | 0300) == mode; };
         if (std::ranges::any_of(modes_, opens_to_it)) modes_.insert(mode);
@@ -98,19 +97,10 @@ public:
     /// Records that a user removed a file's last link. Later writes to that file need not be preserved.
     void unlinked(node_id node, std::uint64_t serial) { unlinked_.insert({node, serial}); }
     bool is_unlinked(node_id node, std::uint64_t serial) const { return unlinked_.contains({node, serial}); }
-    void synced(byte_view content) {
-        const auto found = contents_.find(key(content));
-        if (found != contents_.end()) found->second.synced = true;
-    }
+    void synced(byte_view content) { mark(key(content), &closed_content::synced); }
     /// Allows this content to be lost unless it is committed, for example because its staging directory is being wiped.
-    void may_be_lost(byte_view content) {
-        const auto found = contents_.find(key(content));
-        if (found != contents_.end()) found->second.maybe_lost = true;
-    }
-    void committed(const content_hash& hash) {
-        const auto found = contents_.find(key(hash));
-        if (found != contents_.end()) found->second.committed = true;
-    }
+    void may_be_lost(byte_view content) { mark(key(content), &closed_content::maybe_lost); }
+    void committed(const content_hash& hash) { mark(key(hash), &closed_content::committed); }
     void moved(node_id node, byte_view content, time_point at) {
         const std::uint64_t k = key(content);
         ever_moved_[node].insert(k);
@@ -127,6 +117,7 @@ public:
     void power_lost(node_id node) {
         for (auto& [k, c] : contents_) {
             if (c.node == node && !c.synced) c.maybe_lost = true;
+            // Excuse: "A crash can leave files that look exactly like a user's work, so the node replicates them."
             if (replaced_links_[node].contains(k)) c.given_up = true;
         }
     }
@@ -137,7 +128,8 @@ public:
             if (c.node == node && !c.synced && !keys.contains(k)) c.vanished = true;
     }
     /// Records that an edit on `node` has made `hash` the content of a committed file. A user who makes a file anew
-    /// that a power failure has removed gives up its content: no disk tells that from a save (guarantees.md).
+    /// that a power failure has removed gives up its content: no disk tells that from a save.
+    // Excuse: "A crash can leave files that look exactly like a user's work, so the node replicates them."
     void committed(const content_hash& hash, entry_id file, node_id node) {
         committed(hash);
         const auto old = contents_.find(std::exchange(content_of_[file], key(hash)));
@@ -161,6 +153,10 @@ public:
     }
 
 private:
+    void mark(std::uint64_t content_key, bool closed_content::* flag) {
+        if (const auto found = contents_.find(content_key); found != contents_.end()) found->second.*flag = true;
+    }
+
     std::map<std::uint64_t, closed_content> contents_;
     std::map<node_id, std::set<std::uint64_t>> replaced_links_;
     std::map<node_id, std::set<std::uint64_t>> ever_moved_;
