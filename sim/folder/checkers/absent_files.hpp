@@ -24,9 +24,9 @@ public:
         newest.for_each([&](const folder::entry& e) { kept.insert(edit_history::key(e.hash)); });
         for_each_file(hidden, [&](const disk_inode& file) {
             const edit_history::closed_content* c = history_.find(file.content);
-            if (!c || !c->committed || c->given_up || c->left_behind) return;
-            // A moved file may be missing from the tree until its node finds the new path. nothing_lost checks such
-            // files at the end of the run.
+            if (!c || !c->committed || c->given_up) return;
+            // Excuse: "Moved files are removed elsewhere, and stay hidden below the mount."
+            // nothing_lost checks such a file at the end of the run.
             if (c->moved_at != time_point{}) return;
             world_.judged(checker_id::absent_files);
             ++looks_;

@@ -111,6 +111,7 @@ private:
 
     /// A node that is down is assumed to hold the inline contents of its log and snapshot as last seen.
     bool holds(const content_view& v, const folder::entry& e) const {
+        // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
         if (e.content_version <= v.lost_up_to) return true;
         if (!e.manifest.empty()) return contents_.find(e.hash)->all(v.stored);
         const bool is_logged = (!v.known || e.content_version > v.base) && e.content_version <= v.durable;

@@ -55,9 +55,11 @@ public:
     /// Optional. Tells whether the node must know by now of a user's change at that time.
     std::function<bool(time_point)> has_noticed;
     /// Tells whether damage has hit a copy of the chunk.
+    // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
     std::function<bool(const content_hash&)> was_hit = [](const content_hash&) { return false; };
     /// Whether the disk may lack the chunk. That begins when its own user changes a file with the chunk. It ends once
     /// the disk has the chunk outside the writer's builds, and the node must have noticed the change.
+    // Excuse: "A file without a spare copy is overwritten"
     bool is_excused(const content_hash& chunk) {
         const auto found = changed_at_.find(chunk);
         if (found == changed_at_.end()) return false;
@@ -89,6 +91,7 @@ public:
         if (disk_.actor() == sim_disk::user) ++user_changes_;
     }
     /// No later process can tell that a user's bytes have missed the disk. A later sync does not write them either.
+    // Excuse: "A disk damages a file or fails to sync it"
     void synced(const disk_inode& file) override {
         is_stale_ = true;
         if (!failed_syncs_.contains(file.serial) || !is_of_thin_size(file)) return;

@@ -36,10 +36,14 @@ public:
         users_modes(whole, root_, history_).at_end(w);
         successive_saves saves(whole, root_, [this](node_id id, byte_view save) {
             // Only the timestamps tell a node whether a save came after a boot.
+            // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
             const bool hides_boot = disk_of(id).power_losses() != 0 && machines_[id.value - 1]->clock_was_set_back();
+            // Excuse: "Edits and contents that only this member has stay on its disk."
+            if (hides_boot || !members_.is_present(id)) return true;
+            // Excuse: "If the node has lost its record of the files on its disk, edits that were made while it was
+            // stopped become conflict copies"
             const auto* const closed = history_.find(save);
-            return hides_boot || !members_.is_present(id) ||
-                   losses_.at(id).may_have_old_files(closed ? closed->at : time_point{});
+            return losses_.at(id).may_have_old_files(closed ? closed->at : time_point{});
         });
         for (const auto& u : users_)
             if (u->saves) saves.add(*u->saves);

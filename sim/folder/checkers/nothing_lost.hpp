@@ -1,8 +1,6 @@
-// Checks, at the end of a run, that every content that a user closed still exists. The exceptions are:
-// - A user who had the content replaced, changed or removed it.
-// - The power failed before the content was synced, and it was not committed.
-// - A user moved the file on a machine that left the cluster before it had sent the new path.
-// Source: README, "What it promises".
+// Checks, at the end of a run, that every content that a user closed still exists, unless a user who had the content
+// replaced, changed or removed it.
+// Source: docs/guarantees.md, "The directory".
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -24,9 +22,11 @@ public:
         if (!history_.contents().empty()) w.judged(checker_id::nothing_lost);
         const std::set<std::uint64_t> there = contents();
         for (const auto& [key, content] : history_.contents()) {
-            if (content.given_up || content.left_behind || (content.maybe_lost && !content.committed) ||
-                there.contains(key))
-                continue;
+            if (content.given_up || there.contains(key)) continue;
+            // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called `fsync`."
+            if (content.maybe_lost && !content.committed) continue;
+            // Excuse: "Edits and contents that only this member has stay on its disk."
+            if (content.left_behind) continue;
             w.fail(exit_class::correctness, "lost: the content that node " + std::to_string(content.node.value) +
                                                 " closed as " + content.path + " (" + std::to_string(content.bytes) +
                                                 " bytes, at " + std::to_string(content.at.time_since_epoch().count()) +

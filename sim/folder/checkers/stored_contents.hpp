@@ -119,6 +119,7 @@ public:
         if (has_parts(tuned_, id) && !file.manifest.empty()) return false;  // it may never have needed it
         const chunked_content* const c = contents_.find(file.hash);
         const auto& was_hit = chunks_on(id).was_hit;
+        // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
         if (file.content_version <= losses_.at(id).replaced_at() || was_hit(file.hash) || (c && c->any(was_hit)))
             return false;
         if (faults_.troubles(id, world_.now() - change_noticed_within, {fault_kind::root_gone})) return false;
@@ -131,7 +132,8 @@ public:
 
     /// Empty once each node has the spares that its budget asks for. Precondition: all members are in step.
     std::string wrong_spares() {
-        // A node that lacks a name may lack its file.
+        // A node that lacks a name may lack its file, so the others keep more spares.
+        // Excuse: "A disk that ignores case cannot hold two names that differ only in case"
         if (!has_budgets(tuned_) || tuned_.disks_without_case != 0) return {};
         const raft::configuration& c = members_.committed();
         if (std::ranges::any_of(c.voters, [this](const auto& voter) { return !members_.is_present(voter.first); }))
@@ -250,6 +252,7 @@ private:
     /// Whether the node may apply an entry without its chunks, if that was committed before it reached the node's log.
     bool may_lack_content(node_id id, log_index index, std::uint64_t size) const {
         const watched& w = machines_.at(id);
+        // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
         if (w.logged_when_full.contains(index) || has_parts(tuned_, id)) return true;
         if (!has_budgets(tuned_) || size < thin_bytes_min()) return false;
         return w.replays || index <= last_recorded_commit(w.box->disk(), w.box->options().state);
@@ -279,6 +282,7 @@ private:
     disk_chunks& chunks_on(node_id id) { return *machines_.at(id).chunks; }
     bool is_data_member(node_id id) const { return members_.is_present(id) && members_.has_data(id); }
     /// Null unless the node is a data member that has had one state from this index on.
+    // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
     disk_chunks* keeper_since(node_id id, log_index index) {
         return is_data_member(id) && losses_.at(id).replaced_at() < index ? &chunks_on(id) : nullptr;
     }
@@ -302,6 +306,7 @@ private:
         contents_.tree().for_each([&, applied = machines_.at(id).applied](const folder::entry& e) {
             if (e.hash != hash || e.manifest.empty() || e.content_version > applied) return;
             // A full disk may have taken the entry without its chunk list. The node cannot know the chunks then.
+            // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
             is_needed = is_needed || !machines_.at(id).logged_when_full.contains(e.content_version) ||
                         std::ranges::all_of(content.list, std::bind_front(&stored_contents::holds, this, id));
         });
