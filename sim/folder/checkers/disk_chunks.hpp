@@ -54,8 +54,7 @@ public:
     }
     /// Optional. Tells whether the node must know by now of a user's change at that time.
     std::function<bool(time_point)> has_noticed;
-    /// Tells whether damage has hit a copy of the chunk.
-    // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
+    /// Tells whether damage may have cost a copy of the chunk.
     std::function<bool(const content_hash&)> was_hit = [](const content_hash&) { return false; };
     /// Whether the disk may lack the chunk. That begins when its own user changes a file with the chunk. It ends once
     /// the disk has the chunk outside the writer's builds, and the node must have noticed the change.

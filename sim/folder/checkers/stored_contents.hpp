@@ -46,7 +46,7 @@ public:
         w.box = &m;
         w.chunks.emplace(world_, m.disk(), contents_, thin_bytes_min());
         w.chunks->has_noticed = std::bind_front(&stored_contents::has_noticed, this, id);
-        w.chunks->was_hit = std::bind_front(&state_loss::is_damaged, &losses_.at(id));
+        w.chunks->was_hit = std::bind_front(&stored_contents::was_hit, this, id);
         if (!is_thin_run_) return;
         w.flow.emplace(world_, id, thin_bytes_min(), disk_time_max());
         w.answers.emplace(world_, id, *w.chunks);
@@ -118,9 +118,9 @@ public:
     bool must_serve(node_id id, const folder::entry& file, bool reaches_all) {
         if (has_parts(tuned_, id) && !file.manifest.empty()) return false;  // it may never have needed it
         const chunked_content* const c = contents_.find(file.hash);
-        const auto& was_hit = chunks_on(id).was_hit;
+        const auto& is_hit = chunks_on(id).was_hit;
         // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
-        if (file.content_version <= losses_.at(id).replaced_at() || was_hit(file.hash) || (c && c->any(was_hit)))
+        if (file.content_version <= losses_.at(id).replaced_at() || is_hit(file.hash) || (c && c->any(is_hit)))
             return false;
         if (faults_.troubles(id, world_.now() - change_noticed_within, {fault_kind::root_gone})) return false;
         if (!c || c->size < thin_bytes_min() || !has_budgets(tuned_)) return true;
@@ -285,6 +285,18 @@ private:
     // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
     disk_chunks* keeper_since(node_id id, log_index index) {
         return is_data_member(id) && losses_.at(id).replaced_at() < index ? &chunks_on(id) : nullptr;
+    }
+
+    /// Whether damage has hit the chunk, or a list with it on a node that has lacked room. Such a node must collect its
+    /// garbage, and cannot tell the chunk from that.
+    // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
+    bool was_hit(node_id id, const content_hash& chunk) const {
+        const auto is_damaged = std::bind_front(&state_loss::is_damaged, &losses_.at(id));
+        if (is_damaged(chunk)) return true;
+        return faults_.troubles(id, {}, {fault_kind::full, fault_kind::fail_calls}) &&
+               std::ranges::any_of(contents_.with(chunk), [&](const content_hash& hash) {
+                   return std::ranges::any_of(contents_.find(hash)->list, is_damaged);
+               });
     }
 
     /// Without budgets, only the packs count, and a running node must also know of the chunk.
