@@ -254,7 +254,7 @@ private:
 
     /// Whether the node's disk is behind only by names that differ from others in case. The trees are then compared by
     /// committed_path().
-    // Excuse: "A disk that ignores case cannot hold two names that differ only in case"
+    // Excuse: "A disk that ignores case keeps only one of two names that differ only in case"
     bool lacks_names_only(const node_status& s) const { return ignores_case(s.id) && sim::lacks_names_only(s); }
     /// Whether the node is still busy scanning. A polling node rescans forever, so it counts as busy only if it has had
     /// pending hints for longer than `look_max`.

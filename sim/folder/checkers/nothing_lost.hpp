@@ -23,7 +23,7 @@ public:
         const std::set<std::uint64_t> there = contents();
         for (const auto& [key, content] : history_.contents()) {
             if (content.given_up || there.contains(key)) continue;
-            // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called `fsync`."
+            // Excuse: "A power failure can lose an edit that is not committed yet"
             if (content.maybe_lost && !content.committed) continue;
             // Excuse: "Edits and contents that only this member has stay on its disk."
             if (content.left_behind) continue;

@@ -133,7 +133,7 @@ public:
     /// Empty once each node has the spares that its budget asks for. Precondition: all members are in step.
     std::string wrong_spares() {
         // A node that lacks a name may lack its file, so the others keep more spares.
-        // Excuse: "A disk that ignores case cannot hold two names that differ only in case"
+        // Excuse: "A disk that ignores case keeps only one of two names that differ only in case"
         if (!has_budgets(tuned_) || tuned_.disks_without_case != 0) return {};
         const raft::configuration& c = members_.committed();
         if (std::ranges::any_of(c.voters, [this](const auto& voter) { return !members_.is_present(voter.first); }))
