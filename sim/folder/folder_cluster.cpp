@@ -221,10 +221,8 @@ private:
     }
     /// A node that has lost its records leaves the files in its staging directories to a person.
     void excuse_strays(machine& m) {
-        if (!losses_.at(m.id()).has_ever_lost_records()) return;
         edit_history& history = folders_.reader(m.id()) ? folders_.reader(m.id())->history() : history_;
-        note_kept_for_person(*m.disk().root(), losses_.at(m.id()).last_old_inode(), history);
-        note_covered_edits(m.disk(), history);
+        note_unidentified(m.disk(), losses_.at(m.id()).last_old_inode(), history);
     }
 
     void add_private_user(machine& m, machine_users& u) {
@@ -689,7 +687,7 @@ private:
                       {[this](node_id id) { return history_of(id) ? &program_of(id)->node.locks() : nullptr; },
                        [this](node_id id, time_point since) { return told_of_edits(id, since); },
                        [this](node_id id) { return may_have_old_files(id); }}};
-    final_tree final_{machines(), users_, members(), losses_, root_path, history_};
+    final_tree final_{what_.tuned, machines(), users_, members(), losses_, root_path, history_};
     site site_{w_, members(), machines(), [this](node_id id) { return running(id); }};
     lying_readers liars_{site_, [this](const shared_bytes& frame) { overlook(frame); }};
     member_roles roles_{w_, members(), [this](node_id id) {

@@ -68,10 +68,9 @@ public:
 
     bool is_hit() const noexcept { return is_hit_; }
     bool lacks_records() const noexcept { return records_ != records::whole; }
-    bool has_ever_lost_records() const noexcept { return old_files_until_ != time_point{}; }
     /// Whether the node could take an old version, or rights that it had lent itself, for an edit at that time.
     bool may_have_old_files(time_point at) const noexcept { return at < old_files_until_; }
-    /// The serial number of the newest file that the node may be unable to identify.
+    /// The serial number of the newest file that the node may be unable to identify, or 0.
     std::uint64_t last_old_inode() const noexcept { return last_old_inode_; }
     /// The contents up to this index may have gone with an earlier state.
     log_index replaced_at() const noexcept { return replaced_at_; }

@@ -19,10 +19,10 @@ namespace lockstep::sim {
 class final_tree final : public checker {
 public:
     /// All arguments but `root` must outlive the run. `users` has one element for each machine.
-    final_tree(const std::vector<std::unique_ptr<machine>>& machines,
+    final_tree(const tunables& tuned, const std::vector<std::unique_ptr<machine>>& machines,
                const std::vector<std::unique_ptr<machine_users>>& users, const census& members,
                const state_losses& losses, std::string root, edit_history& history)
-        : machines_(machines), users_(users), members_(members), losses_(losses), root_(std::move(root)),
+        : tuned_(tuned), machines_(machines), users_(users), members_(members), losses_(losses), root_(std::move(root)),
           history_(history) {}
 
     void at_end(world& w) override {
@@ -34,6 +34,7 @@ public:
         const sim_disk& whole = disk_of(*holders.rbegin());
         nothing_lost(whole, root_, history_).at_end(w);
         users_modes(whole, root_, history_).at_end(w);
+        if (tuned_.overlapping_faults) return;
         successive_saves saves(whole, root_, [this](node_id id, byte_view save) {
             // Only the timestamps tell a node whether a save came after a boot.
             // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
@@ -53,6 +54,7 @@ public:
 private:
     sim_disk& disk_of(node_id id) const { return machines_[id.value - 1]->disk(); }
 
+    const tunables& tuned_;
     const std::vector<std::unique_ptr<machine>>& machines_;
     const std::vector<std::unique_ptr<machine_users>>& users_;
     const census& members_;

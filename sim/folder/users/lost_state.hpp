@@ -26,24 +26,22 @@ inline bool may_wipe_state(const sim_disk& disk, const std::string& control, edi
     return true;
 }
 
-/// Called for a node that lost its journal. It keeps the files in its staging directories for an administrator, also
-/// those on disks that are mounted below `directory`. Files that are newer than `last_serial` have no such excuse.
+/// A node that lost its journal keeps the files in its staging directories for an administrator. And while a disk was
+/// absent, it may have taken the mount point for a plain directory, so the disk covers the edits that it moved there.
+/// Files that are newer than `last_serial` have no such excuse.
 // Excuse: "If the node has lost its record of the files on its disk"
-inline void note_kept_for_person(const disk_inode& directory, std::uint64_t last_serial, edit_history& history) {
-    for (const auto& [name, inode] : directory.entries) {
-        if (inode->type == file_type::directory) note_kept_for_person(*inode, last_serial, history);
-        else if (name.starts_with(sync::stray_prefix) && inode->serial <= last_serial)
-            history.may_be_lost(inode->content);
-    }
-}
-
-/// Called for a node that lost its journal. While a disk was absent, the node may have taken its mount point for a
-/// plain directory. Edits that it moved there are intact, but the disk covers them.
-// Excuse: "A mount hides files from the node"
-inline void note_covered_edits(const sim_disk& disk, edit_history& history) {
-    disk.for_each_hidden([&](const disk_inode& covered) {
-        for_each_file(covered, [&](const disk_inode& file) { history.may_be_lost(file.content); });
-    });
+inline void note_unidentified(const sim_disk& disk, std::uint64_t last_serial, edit_history& history) {
+    const auto note = [&](const disk_inode& file) {
+        if (file.serial <= last_serial) history.may_be_lost(file.content);
+    };
+    const auto note_strays = [&](this const auto& self, const disk_inode& directory) -> void {
+        for (const auto& [name, inode] : directory.entries) {
+            if (inode->is_directory()) self(*inode);
+            else if (name.starts_with(sync::stray_prefix)) note(*inode);
+        }
+    };
+    note_strays(*disk.root());
+    disk.for_each_hidden([&](const disk_inode& covered) { for_each_file(covered, note); });
 }
 
 }  // namespace lockstep::sim
