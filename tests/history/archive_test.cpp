@@ -151,6 +151,31 @@ TEST_CASE("a failed sync of an earlier process costs no record") {
     CHECK((a.read_all() == a.part(0, 21)));
 }
 
+TEST_CASE("a segment whose sync has failed is written again, even if reading it fails once") {
+    filled_archive a;
+    a.records->append(a.part(0, 21));
+    for (int failed = 0; failed < 2; ++failed) {
+        a.disk.calls_to_failure = 1;
+        REQUIRE_FALSE(a.records->sync());
+    }
+    REQUIRE(a.records->sync());
+    a.disk.files = a.disk.synced;
+    a.start(a.index_of(20), a.index_of(20));
+    CHECK((a.read_all() == a.part(0, 21)));
+}
+
+TEST_CASE("the records that lead to a prepared gap are durable") {
+    filled_archive a;
+    a.records->append(a.part(0, 21));
+    const log_index from = a.index_of(20), to = a.index_of(80);
+    const stored_record gap{
+        a.log.point_at(to), from, no_node, from, 0, 0, edits_between(a.log.tree_at(from), a.log.tree_at(to))};
+    REQUIRE(a.records->prepare_gap(a.log.point_at(from), gap));
+    a.disk.files = a.disk.synced;
+    a.start(to, to);
+    CHECK(a.read_all().size() == 22);
+}
+
 TEST_CASE("old records can be dropped up to any index") {
     filled_archive a;
     a.records->append(a.log.records);

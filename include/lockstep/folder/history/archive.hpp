@@ -39,8 +39,8 @@ public:
     LOCKSTEP_DECL void append(std::vector<stored_record> records);
     /// If records are unwritten, it fails, and the append() that writes them repeats it.
     LOCKSTEP_DECL result<> sync();
-    /// Stores a gap beside the chain, for a start that finds the gap's snapshot installed. `from` is the chain's end.
-    /// sync() removes it once the chain has reached that snapshot.
+    /// Syncs the chain, and stores a gap beside it, for a start that finds the gap's snapshot installed. `from` is the
+    /// chain's end. sync() removes the gap once the chain has reached that snapshot.
     LOCKSTEP_DECL result<> prepare_gap(const point& from, const stored_record& gap);
     LOCKSTEP_DECL void forget_prepared_gap();
 

@@ -31,11 +31,12 @@ public:
     /// Call after a command has touched entries.
     LOCKSTEP_DECL void applied(const folder::command& command, const folder::outcome& outcome,
                                const std::vector<folder::entry>& former);
-    /// Call after save(), before another node's snapshot becomes the one that a start loads.
+    /// Call after save(), before another node's snapshot becomes the one that a start loads. Waits like save().
     LOCKSTEP_DECL void prepare_for(log_index index, const folder::tree& tree, unique_function<void()> done);
     /// Call before the snapshot `tree` replaces the committed tree.
     LOCKSTEP_DECL void installing(log_index index, const folder::tree& tree);
-    /// Makes the records up to the applied index durable, if the disk allows. Otherwise it keeps trying after `done`.
+    /// Makes the records up to the applied index durable, and waits for a failing disk. If the disk is full or refuses
+    /// the write, it keeps trying after `done`.
     LOCKSTEP_DECL void save(unique_function<void()> done);
     /// Repeats the last save() now if that has failed. `done` may run inside the call.
     LOCKSTEP_DECL void complete_save(unique_function<void()> done);
@@ -99,7 +100,7 @@ private:
     /// A stamp that is further ahead of this node's clock is wrong.
     static constexpr std::int64_t ahead_ms_max = 60'000;
     static constexpr std::int64_t downtime_ms_max = 24 * 3600'000;
-    /// A failed call at a start or before a snapshot would cost all records. The retries take a second.
+    /// A failed read at a start would cost all records. The retries take a second.
     static constexpr unsigned retries_max = 10;
     static constexpr duration retry_after = std::chrono::milliseconds(100);
     static constexpr duration save_again_after = std::chrono::seconds(1);
@@ -112,9 +113,9 @@ private:
 
     LOCKSTEP_DECL void try_open(log_index log_end, unsigned retries, unique_function<void(log_index)> done);
     LOCKSTEP_DECL void go_on_from(archive::opened found);
-    LOCKSTEP_DECL void persist(std::function<result<>(archive&)> job, unsigned retries,
-                               unique_function<void(bool)> done);
-    LOCKSTEP_DECL void sync(unsigned retries, unique_function<void()> done);
+    LOCKSTEP_DECL void persist(std::function<result<>(archive&)> job, unique_function<void(bool)> done,
+                               duration pause = retry_after);
+    LOCKSTEP_DECL void sync(unique_function<void()> done);
     LOCKSTEP_DECL point point_now() const;
     LOCKSTEP_DECL std::int64_t time_of(const folder::command& command);
     LOCKSTEP_DECL stored_record next_record(point at, const folder::tree& tree);
@@ -128,6 +129,7 @@ private:
     std::shared_ptr<archive> archive_;
     bool is_open_ = false;
     bool has_told_shortage_ = false;
+    bool has_told_failure_ = false;
     bool is_saved_ = true;  ///< the last sync has succeeded
     bool will_save_again_ = false;
     point end_;

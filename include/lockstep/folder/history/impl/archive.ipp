@@ -254,23 +254,23 @@ LOCKSTEP_DECL result<> archive::sync() {
 }
 
 /// After a failed sync, later ones succeed without writing the lost pages. The hole would cut off all older records, so
-/// the segment is written anew. If the page cache has lost them too, the next start or read finds the damage.
+/// the segment is written anew. If the page cache has lost them too, the segment is damaged, and the chain begins here.
 LOCKSTEP_DECL result<> archive::sync_open_segment() {
     const result<> whole = may_have_hole_ ? rewrite_open_segment() : result<>();
+    if (!open_) return whole;
     const result<> synced = files_->sync(stored_.back().name);
     may_have_hole_ = !whole || !synced;
     return whole ? synced : whole;
 }
 
 LOCKSTEP_DECL result<> archive::rewrite_open_segment() {
-    const std::size_t last = stored_.size() - 1;
-    const auto read = load(last, written_.index);
-    if (lockstep::detail::is_shortage(read.error())) return read.error();
-    if (!read || read->whole.end() != written_) return {};
-    return replace_segment(last, stored_[last].head, read->records);
+    const auto records = open_->is_empty() ? std::vector<stored_record>() : read_segment(written_.index);
+    if (!records) return records.error();
+    return replace_segment(stored_.size() - 1, stored_.back().head, *records);
 }
 
 LOCKSTEP_DECL result<> archive::prepare_gap(const point& from, const stored_record& gap) {
+    LOCKSTEP_TRY(sync());
     byte_buffer bytes;
     segment({from, gap.gap_from, gap.at.index}, bytes).add(gap, bytes);
     prepared_to_ = gap.at.index;

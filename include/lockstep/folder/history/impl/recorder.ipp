@@ -70,7 +70,7 @@ LOCKSTEP_DECL void recorder::prepare_for(log_index index, const folder::tree& tr
         gap.edits = edits_between(old, tree);
         return a.prepare_gap(from, gap);
     };
-    persist(std::move(job), retries_max, [then = std::move(done)](bool) { then(); });
+    persist(std::move(job), [then = std::move(done)](bool) { then(); });
 }
 
 LOCKSTEP_DECL void recorder::installing(log_index index, const folder::tree& tree) {
@@ -98,16 +98,16 @@ LOCKSTEP_DECL void recorder::save(unique_function<void()> done) {
         unchanged.index = host_.applied();
         queued_.push_back(next_record(unchanged, host_.committed()));
     }
-    sync(retries_max, std::move(done));
+    sync(std::move(done));
 }
 
 LOCKSTEP_DECL void recorder::complete_save(unique_function<void()> done) {
     if (is_saved_) done();
-    else sync(/*retries=*/0, std::move(done));
+    else sync(std::move(done));
 }
 
 /// A start drops all records if they do not reach the snapshot. So a failed sync must not wait for the next edit.
-LOCKSTEP_DECL void recorder::sync(unsigned retries, unique_function<void()> done) {
+LOCKSTEP_DECL void recorder::sync(unique_function<void()> done) {
     auto ended = [this, then = std::move(done)](bool is_synced) {
         is_saved_ = is_synced;
         if (!is_saved_ && !will_save_again_) {
@@ -119,18 +119,23 @@ LOCKSTEP_DECL void recorder::sync(unsigned retries, unique_function<void()> done
         }
         then();
     };
-    persist([](archive& a) { return a.sync(); }, retries, std::move(ended));
+    persist([](archive& a) { return a.sync(); }, std::move(ended));
 }
 
-/// It does not wait for a full disk, which may need the snapshot to get room.
-LOCKSTEP_DECL void recorder::persist(std::function<result<>(archive&)> job, unsigned retries,
-                                     unique_function<void(bool)> done) {
-    run(job, [this, job, retries, then = std::move(done)](const result<>& stored) mutable {
-        if (stored || stored.error() == errc::no_space || retries == 0) return then(stored.has_value());
-        auto again = [this, job, retries, last = std::move(then)]() mutable {
-            persist(job, retries - 1, std::move(last));
+/// A snapshot follows, and a power failure would then cost all records that do not lead to it. So this waits for as long
+/// as the error may pass by itself. It does not wait for a full disk, which may need the snapshot to get room.
+LOCKSTEP_DECL void recorder::persist(std::function<result<>(archive&)> job, unique_function<void(bool)> done,
+                                     duration pause) {
+    run(job, [this, job, pause, then = std::move(done)](const result<>& stored) mutable {
+        if (stored) has_told_failure_ = false;
+        if (!lockstep::detail::is_transient(stored.error())) return then(stored.has_value());
+        if (pause == save_again_after && !std::exchange(has_told_failure_, true))
+            host_.observe({report::level::warning, "the history cannot be synced (" + stored.error().message() +
+                                                       "): this node waits with its next snapshot"});
+        auto again = [this, job, pause, last = std::move(then)]() mutable {
+            persist(job, std::move(last), std::min(2 * pause, save_again_after));
         };
-        host_.schedule(host_.now() + retry_after, alive_.guard(std::move(again)));
+        host_.schedule(host_.now() + pause, alive_.guard(std::move(again)));
     });
 }
 
