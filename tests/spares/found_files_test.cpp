@@ -36,6 +36,39 @@ TEST_CASE("a purge ends, and only once the old file is gone, whichever call fail
     }
 }
 
+TEST_CASE("a purge names a disk that it cannot read, and looks at it again when it is back") {
+    lone_service node;
+    node.make_directory(".lockstep/contents", 0700);
+    node.start();
+    node.run();
+    node.write(own_path("contents/"), std::string(old_text));
+    node.rename(".lockstep", "away");
+    CHECK_FALSE(node.scrub());
+    CHECK(node.service->unread_volumes() == std::set<std::string>{""});
+    node.rename("away", ".lockstep");
+    node.run();
+    node.run();
+    CHECK(node.service->unread_volumes().empty());
+    CHECK(node.service->holds(sha256(as_bytes(old_text))));
+}
+
+TEST_CASE("a purge does not end before an abandoned download is gone, even if that is just being written") {
+    constexpr node_id peer(2);
+    const content::file_label file{"f", 2 << 20};
+    lone_service node;
+    node.add_peer(peer);
+    node.start();
+    node.service->set_budget(0);
+    node.run();
+    REQUIRE(node.service->take_ahead(peer, file, 0, spares::chunk_list{{sha256(as_bytes(old_text)), old_text.size()}}));
+    node.run();
+    node.give_chunks(std::vector{shared_bytes::copy_of(old_text)});
+    (void)node.service->turn({});
+    node.service->withdraw_ahead(peer, file);
+    for (int scrubs = 0; node.scrub(); ++scrubs) REQUIRE(scrubs < 10);
+    CHECK(node.staging().empty());
+}
+
 TEST_CASE("a file that has missed its purge gets collections until it is gone") {
     lone_service node;
     node.tree.add_purge({log_index(1), {}, "f"});

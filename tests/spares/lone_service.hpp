@@ -1,4 +1,4 @@
-// A spares::service on a simulated disk, with an empty tree, empty packs and no peers.
+// A spares::service on a simulated disk, with an empty tree, empty packs and no connected peers.
 #pragma once
 
 #include <tests/mirror/disk_fixture.hpp>
@@ -10,6 +10,10 @@ namespace sync_test {
 
 class lone_service final : public disk_world, spares::host, spares::directory {
 public:
+    using gather_handler = unique_function<void(std::optional<std::vector<shared_bytes>>)>;
+
+    /// Only a node that is not alone keeps a budget, and so gets drafts.
+    void add_peer(node_id peer) { members_.value.members = {{self(), {}}, {peer, {}}}; }
     void start() {
         service = spares::make_service(*this, *this, {});
         service->open(own_files());
@@ -48,11 +52,10 @@ public:
 
     folder::tree tree;
     int calls_until_failure = 0;
+    gather_handler give_chunks;  ///< answers the last request for chunks
     std::unique_ptr<spares::service> service;
 
 private:
-    using gather_handler = unique_function<void(std::optional<std::vector<shared_bytes>>)>;
-
     sim::sim_runtime& runtime() { return box().system()->runtime; }
 
     time_point now() const override { return now_; }
@@ -70,7 +73,10 @@ private:
         runtime().post([then = std::move(done)] { then(std::nullopt); });
     }
     void pack(std::vector<content::named_chunk>, unique_function<void(bool)>) override {}
-    std::uint64_t gather(spares::chunk_list, node_id, gather_handler) override { return 0; }
+    std::uint64_t gather(spares::chunk_list, node_id, gather_handler done) override {
+        give_chunks = std::move(done);
+        return 0;
+    }
     void cancel_gather(std::uint64_t) override {}
     std::uint64_t new_ticket() override { return 0; }
     void doubt_contents() override {}

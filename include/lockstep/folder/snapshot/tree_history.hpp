@@ -12,6 +12,7 @@
 #include <lockstep/folder/history/service.hpp>
 #include <lockstep/folder/spares/service.hpp>
 #include <lockstep/folder/transfer/tree_store.hpp>
+#include <lockstep/folder/tree/path.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <memory>
@@ -173,6 +174,8 @@ private:
         if (!outcome.has_purged) return;
         if (callbacks_.purged) callbacks_.purged();
         obstacles_ = with_present_obstacles(std::exchange(running_obstacles_, {}));
+        for (const std::string& volume : spares_.unread_volumes())
+            obstacles_.push_back("it cannot read " + folder::join(volume, ".lockstep") + ", and purges it when it can");
         service_.erased(obstacles_);
     }
 

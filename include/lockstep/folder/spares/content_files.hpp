@@ -143,7 +143,12 @@ private:
         is_working_ = true;
         auto job = [at](files& disk) { return status_of(disk, at); };
         context_.run(lane::files, std::move(job), [this, at, collects](const result<file_status>& status) {
-            if (status.error() == errc::not_found) known_.remove_extra(at);
+            if (status.error() == errc::not_found) {
+                // Only a sweep tells whether the file is gone, or its disk.
+                known_.remove_extra(at);
+                known_.fresh.needs_sweep = true;
+                if (collects) leave_garbage(/*is_purged=*/false);
+            }
             if (const extra_file* const file = known_.find_extra(at); file && !collects)
                 look_for_manifest(*known_.find(file->manifest));
             decide({at, collects, status ? *status : file_status{}, status && status->links > 1});

@@ -8,6 +8,7 @@
 #include <lockstep/folder/spares/file_rules.hpp>
 
 #include <deque>
+#include <ranges>
 
 namespace lockstep::spares {
 
@@ -92,7 +93,18 @@ public:
         if (!names_.contains(part)) strays_.try_emplace(part, context_.now());
     }
 
-    bool has_strays() const noexcept { return !strays_.empty(); }
+    /// Call before a scrub. A draft that a job is just writing stays, and has_leftovers() tells that.
+    void remove_unwanted() {
+        remove_idle({});
+        last_before_scrub_ = last_;
+    }
+    /// Whether the disk has incomplete files that another remove_unwanted() should remove.
+    bool has_leftovers() const {
+        const auto is_left = [this](const draft& d) {
+            return d.number <= last_before_scrub_ && !d.is_wanted && !d.is_fetched_ahead();
+        };
+        return !strays_.empty() || std::ranges::any_of(drafts_ | std::views::values, is_left);
+    }
     /// Removes the incomplete drafts that nobody has wanted for this long.
     void remove_idle(duration idle) {
         const time_point now = context_.now();
@@ -314,6 +326,7 @@ private:
     std::vector<outcome> outcomes_;
     std::size_t requests_ = 0;
     std::uint64_t last_ = 0;
+    std::uint64_t last_before_scrub_ = 0;
 };
 
 }  // namespace lockstep::spares

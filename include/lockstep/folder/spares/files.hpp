@@ -55,7 +55,7 @@ public:
     virtual ~files() = default;
 
     virtual result<std::unique_ptr<source_file>> open(const place& file) = 0;
-    /// The names of the regular files in an area of the node. Fails with not_found if its disk is absent.
+    /// The names of the regular files in an area of the node. Fails with not_found only if its disk is absent.
     /// With `syncs`, the names are durable.
     virtual result<std::vector<std::string>> list(const place& folder, bool syncs) = 0;
     virtual result<std::uint64_t> free_bytes(const place& folder) = 0;

@@ -28,6 +28,10 @@ public:
 
     result<std::vector<std::string>> list(const place& folder, bool syncs) override {
         auto opened = open_folder(folder);
+        if (opened.error() == errc::not_found) {
+            LOCKSTEP_TRY(find_disk(folder.volume));
+            return std::vector<std::string>();
+        }
         if (!opened) return opened.error();
         auto items = fs_.list(*opened);
         if (!items) return items.error();
@@ -144,22 +148,38 @@ private:
 
     /// The directory that has the file. With `make`, one of the node's is created if it is missing.
     result<directory> open_folder(const place& file, bool make = false) {
+        if (file.in == area::state) {
+            auto state = open_state();
+            return state ? open_contents(*state, make) : state.error();
+        }
         auto root = sync::open_root(fs_, root_);
         if (!root) return root.error();
         if (file.in == area::directory) return fs_.open_directory_at(root->root, sync::split_path(file.name).parent);
         if (file.in == area::staging) return sync::open_staging(fs_, *root, file.volume, make);
         if (file.in == area::contents && file.volume.empty()) return open_contents(root->control, make);
-        auto above = file.in == area::state ? open_state(root->control)
-                                            : sync::open_control_of_volume(fs_, *root, file.volume, make);
+        auto above = sync::open_control_of_volume(fs_, *root, file.volume, make);
         if (!above) return above.error();
         return open_contents(*above, make);
     }
 
-    /// No file may have two places: each would be deleted as a copy of the other.
-    result<directory> open_state(directory& control) {
+    /// Fails with not_found if the volume is absent.
+    result<> find_disk(const std::string& volume) {
+        auto root = sync::open_root(fs_, root_);
+        if (!root) return root.error();
+        if (volume.empty()) return {};
+        const auto top = sync::open_top_of_volume(fs_, *root, volume);
+        return top ? result<>() : top.error();
+    }
+
+    /// Fails with not_found if the state is in the root's `.lockstep`. No file may have two places: each would be
+    /// deleted as a copy of the other. A separate state is within reach even while the root is missing.
+    result<directory> open_state() {
         auto state = open_own_directory(fs_, state_);
         if (!state) return state;
-        const auto one = fs_.status(*state), other = fs_.status(control);
+        auto control = fs_.open_directory(root_.native_path + "/" + std::string(sync::control_directory));
+        if (control.error() == errc::not_found) return state;
+        if (!control) return control.error();
+        const auto one = fs_.status(*state), other = fs_.status(*control);
         if (!one || !other) return one ? other.error() : one.error();
         if (one->device == other->device && one->inode == other->inode) return make_error_code(errc::not_found);
         return state;

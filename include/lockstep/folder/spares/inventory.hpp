@@ -39,6 +39,8 @@ public:
     }
     /// Whether a sweep of everything has ended that began after this catalog::tick().
     bool has_swept_all_since(std::uint64_t tick) const noexcept { return swept_all_at_ > tick; }
+    /// The volumes with a folder that the last sweep could not read. They are swept again until that succeeds.
+    const std::set<std::string>& unread_volumes() const noexcept { return unread_volumes_; }
     bool is_listing() const noexcept { return listing_ != 0 || !known_.fresh.to_list.empty(); }
     /// Incomplete drafts and clones.
     std::vector<place> take_parts() { return std::exchange(parts_, {}); }
@@ -65,6 +67,10 @@ public:
             retry_at_ = never;
             sweep_all_soon();
         }
+        if (look_again_at_ <= context_.now()) {
+            look_again_at_ = never;
+            known_.fresh.needs_sweep = true;
+        }
         if (known_.fresh.needs_sweep && !is_sweeping_) sweep();
         if (context_.mirror.works()) forget_unused();
     }
@@ -83,13 +89,15 @@ public:
 private:
     static constexpr std::size_t listing_max = 64;
     static constexpr duration retry_after = std::chrono::milliseconds(200);
+    static constexpr duration look_again_after = std::chrono::seconds(2);
     /// A file may be retired, or enter the local tree, some time after its content seemed unused.
     static constexpr duration remembered_for = std::chrono::seconds(60);
 
     struct listing {
         std::set<place> files;
-        std::set<place> read;                ///< folders
-        std::map<place, error_code> unread;  ///< the folders that may have other files too
+        std::set<place> read;                  ///< folders
+        std::map<place, error_code> unread;    ///< the folders that may have other files too
+        std::set<std::string> unread_volumes;  ///< of these folders, and the absent ones
         std::map<std::string, error_code> clones;
         std::map<std::string, std::uint64_t> free_bytes;
     };
@@ -113,10 +121,10 @@ private:
         const bool is_full = std::exchange(sweeps_all_, false);
         std::vector<place> folders;
         std::set<std::string> untried;
-        if (is_full) folders.push_back({area::state});
+        if (is_full || unread_volumes_.contains({})) folders.push_back({area::state});
         for (const std::string& volume : volumes()) {
             folders.push_back({area::staging, volume});
-            if (is_full) folders.push_back({area::contents, volume});
+            if (is_full || unread_volumes_.contains(volume)) folders.push_back({area::contents, volume});
             if (context_.is_active && context_.limits.budget != all_spares && !context_.clones.contains(volume))
                 untried.insert(volume);
         }
@@ -125,6 +133,7 @@ private:
             for (const place& folder : folders) {
                 const auto names = disk.list(folder, /*syncs=*/!synced.contains(folder));
                 if (names.error() == failed_sync) return names.error();
+                if (!names) found.unread_volumes.insert(folder.volume);
                 if (!names && names.error() != errc::not_found) found.unread[folder] = names.error();
                 if (folder.in == area::staging && untried.contains(folder.volume))
                     found.clones[folder.volume] = disk.try_clone(folder.volume).error();
@@ -141,6 +150,7 @@ private:
             context_.free_bytes = found->free_bytes;
             synced_.merge(found->read);
             swept(*found, is_full, began);
+            if (context_.is_active) watch_unread(std::move(found->unread_volumes));
         });
     }
 
@@ -171,6 +181,14 @@ private:
         for (const content_hash& hash : known_.unknown_files())
             for (const catalog::user_file& file : known_.user_files(hash))
                 if (!file.read_at) cut_soon(file.at, std::nullopt);
+    }
+
+    /// A folder that cannot be read is not empty: it may come back with files that a purge has missed. The mirror need
+    /// not notice either event.
+    void watch_unread(std::set<std::string> unread) {
+        if (!std::ranges::includes(unread, unread_volumes_)) missed_at_ = known_.tick();
+        unread_volumes_ = std::move(unread);
+        if (!unread_volumes_.empty()) look_again_at_ = context_.now() + look_again_after;
     }
 
     /// Call when a folder or a private file could not be read.
@@ -279,6 +297,8 @@ private:
     std::uint64_t outdated_at_ = 0;
     std::uint64_t missed_at_ = 0;
     time_point retry_at_ = never;
+    std::set<std::string> unread_volumes_;
+    time_point look_again_at_ = never;
     std::set<place> synced_;  ///< the folders whose names from earlier runs are durable
     std::size_t listing_ = 0;
     std::vector<place> parts_;

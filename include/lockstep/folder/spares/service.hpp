@@ -11,6 +11,9 @@
 #include <lockstep/folder/spares/options.hpp>
 #include <lockstep/folder/spares/verification.hpp>
 
+#include <set>
+#include <string>
+
 namespace lockstep::spares {
 
 /// Runs on the event loop.
@@ -29,6 +32,8 @@ public:
     [[nodiscard]] virtual detail::output turn(const cluster_id& cluster) = 0;
     /// Call when another program may have removed files of the node.
     virtual void doubt_files() = 0;
+    /// The volumes whose `.lockstep` was out of reach at the last look. A collection has not covered them.
+    virtual std::set<std::string> unread_volumes() const = 0;
     /// Call when the packs have lost damaged chunks. The files of the affected spares then become sources.
     virtual void doubt_packs() = 0;
 

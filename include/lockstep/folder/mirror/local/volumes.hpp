@@ -42,19 +42,26 @@ inline std::string present_volume(const local_tree& tree, const std::string& vol
     return found.empty() ? volume : found;
 }
 
-/// The `.lockstep` of a volume below the root. With `make`, it is created if missing. Returns not_found if the volume is
-/// not mounted.
+/// The top directory of a volume below the root. Returns not_found if the volume is not mounted.
 template <file_system FileSystem>
-result<typename FileSystem::directory> open_control_of_volume(FileSystem& fs, open_root_result<FileSystem>& root,
-                                                              const std::string& volume, bool make) {
+result<typename FileSystem::directory> open_top_of_volume(FileSystem& fs, open_root_result<FileSystem>& root,
+                                                          const std::string& volume) {
     auto top = fs.open_directory_at(root.root, volume);
     if (!top) return top.error();
     const auto now = fs.status(*top), above = fs.status(root.root);
     if (!now || !above) return now ? above.error() : now.error();
-    // Do not create `.lockstep` in the bare mount point of an unmounted volume.
     const bool is_mounted =
         now->mount == mount_point::yes || (now->mount == mount_point::unknown && now->device != above->device);
     if (!is_mounted) return make_error_code(errc::not_found);
+    return top;
+}
+
+/// The `.lockstep` of a mounted volume. With `make`, it is created if missing, but never in a bare mount point.
+template <file_system FileSystem>
+result<typename FileSystem::directory> open_control_of_volume(FileSystem& fs, open_root_result<FileSystem>& root,
+                                                              const std::string& volume, bool make) {
+    auto top = open_top_of_volume(fs, root, volume);
+    if (!top) return top.error();
     return detail::subdirectory(fs, *top, control_directory, make);
 }
 

@@ -67,7 +67,7 @@ public:
     void apply_budget(unique_function<void()> done) override {
         context_.mirror.drop_twins();
         if (!context_.is_active) return done();
-        drafts_.remove_idle({});
+        drafts_.remove_unwanted();
         keeper_.hurry(std::move(done));
         node_.turn_soon();
     }
@@ -212,6 +212,7 @@ public:
         if (collects_) files_.begin_collection();
     }
     bool collects() const override { return collects_; }
+    std::set<std::string> unread_volumes() const override { return inventory_.unread_volumes(); }
     content::pack_need need_of(const content_hash& manifest, std::uint64_t size) override {
         const known_content* const c = known_.find(manifest);
         if (!concerns(size) || (c && c->is_packed)) return content::pack_need::whole;
@@ -223,7 +224,7 @@ public:
     void collect(std::vector<content_hash> live, bool scrubs, unique_function<void(bool)> done) override {
         if (scrubs) context_.mirror.drop_twins();
         files_.collect(std::move(live), scrubs, [this, then = std::move(done)](bool left_garbage) {
-            then(left_garbage || drafts_.has_strays());
+            then(left_garbage || drafts_.has_leftovers());
         });
         node_.turn_soon();
     }
