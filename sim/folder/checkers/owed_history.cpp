@@ -1,15 +1,17 @@
 #include <sim/folder/checkers/owed_history.hpp>
 
-#include <sim/folder/checkers/history_faults.hpp>
+#include <lockstep/folder/history/segment.hpp>
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace lockstep::sim {
 namespace {
 
 /// The list of edits is kept for this long, even if old versions expire earlier.
 constexpr duration records_age_min = std::chrono::hours(1);
+constexpr duration tick_max = std::chrono::milliseconds(20);
 
 /// An upper bound, with the list of chunks.
 std::uint64_t stored_bytes(const folder::entry& file, const content::chunking& cuts) {
@@ -19,48 +21,64 @@ std::uint64_t stored_bytes(const folder::entry& file, const content::chunking& c
 
 }  // namespace
 
-owed_history::owed_history(const world& w, const tunables& tuned, const fault_log& faults)
-    : world_(w), tuned_(tuned), faults_(faults) {}
-owed_history::~owed_history() = default;
-
-void owed_history::watch(machine& m) {
-    machines_[m.id()] = &m;
-    nodes_[m.id()] = std::make_unique<history_faults>(world_, m, faults_);
-}
-
 void owed_history::applied(node_id node, log_index index, const folder::tree& tree, log_index log_base) {
     if (past_.add(index, tree))
-        for (const auto& [id, each] : nodes_) each->committed(index);
-    nodes_.at(node)->applied(index, log_base);
+        for (auto& [id, each] : nodes_) each.committed_at[index] = each.age_clock();
+    node_past& own = nodes_.at(node);
+    if (lacks_room(node)) own.got_when_full.insert(index);
+    else own.may_lack_records = false;
+    own.recorded.insert(index);
+    own.applied = index;
+    own.durable = std::max(own.durable, log_base);
 }
 
-void owed_history::started(node_id node) { nodes_.at(node)->started(); }
+void owed_history::started(node_id node) {
+    node_past& own = nodes_.at(node);
+    ++own.starts;
+    const bool is_replaced = std::exchange(own.wipes, own.box->counts().wiped) != own.box->counts().wiped;
+    // Excuse: "A disk that is full, damaged or replaced can cost a node its old versions."
+    if (is_replaced || own.may_lack_records) own.durable = {};
+    // Excuse: "A node that crashes and then needs a snapshot has a gap in its history, which can include its last edits."
+    own.recorded.erase(own.recorded.upper_bound(own.durable), own.recorded.end());
+    const inode_ptr file = own.box->disk().find(own.box->options().state + "/history/gap");
+    if (const auto gap = file ? history::segment::open(file->content) : std::nullopt; gap && gap->head().gap_from)
+        std::erase_if(own.recorded, [&](log_index i) { return *gap->head().gap_from < i && i <= gap->head().gap_to; });
+}
 
 void owed_history::after_event(world&) {
-    for (const auto& [id, each] : nodes_) each->after_event();
-    if (tuned_.history_bytes_max == 0) return;
-    for (const auto& [id, m] : machines_) {
-        const std::int64_t minute = duration(m->clock().wall_ns()) / std::chrono::minutes(1);
+    for (auto& [id, own] : nodes_) {
+        const std::int64_t minute = duration(own.box->clock().wall_ns()) / std::chrono::minutes(1);
         first_minute_ = std::min(first_minute_, minute);
         last_minute_ = std::max(last_minute_, minute);
+        if (!lacks_room(id)) continue;
+        own.may_lack_records = true;
+        for (log_index i = std::max(own.applied, own.full_up_to) + 1; i <= past_.newest(); ++i)
+            own.got_when_full.insert(i);
+        own.full_up_to = past_.newest();
     }
 }
 
-bool owed_history::owes_tree(node_id node, log_index index) const {
+bool owed_history::is_younger(node_id node, log_index index, duration age) const {
+    const node_past& own = nodes_.at(node);
+    return own.age_clock() - own.committed_at.at(index) + tick_max < age;
+}
+
+bool owed_history::has_record(node_id node, log_index index) const {
     constexpr std::uint64_t bytes_dropped_at_once = 4096;
-    const history_faults& own = *nodes_.at(node);
-    if (!own.recorded().contains(index)) return false;
-    if (own.age_of(index) >= std::max(tuned_.node.history.age, records_age_min)) return false;
+    if (!nodes_.at(node).recorded.contains(index)) return false;
+    if (!is_younger(node, index, std::max(tuned_.node.history.age, records_age_min))) return false;
     const std::uint64_t limit = tuned_.history_bytes_max;
     return limit == 0 || past_.record_bytes_after(index) + bytes_dropped_at_once <= limit / 2;
 }
 
 bool owed_history::owes_content(node_id node, log_index index, const folder::entry& file) const {
-    const history_faults& own = *nodes_.at(node);
+    const node_past& own = nodes_.at(node);
     const log_index ended = past_.end_of(file);
-    if (!owes_tree(node, index) || own.lacked_room_for(file.content_version, ended)) return false;
+    if (!owes_tree(node, index)) return false;
+    // Excuse: "A disk that is full, damaged or replaced can cost a node its old versions."
+    if (own.got_when_full.contains(file.content_version) || ended <= own.full_up_to) return false;
     if (ended == committed_past::not_yet) return true;
-    if (own.age_of(ended) >= tuned_.node.history.age || !fits_limit(index)) return false;
+    if (!is_younger(node, ended, tuned_.node.history.age) || !fits_limit(index)) return false;
     // A purge takes a content from all files that had it.
     const auto is_equal = [&](const committed_past::version& v) { return v.file.hash == file.hash; };
     return std::ranges::none_of(past_.files(), [&](const auto& other) {
@@ -77,9 +95,9 @@ bool owed_history::owes_version(node_id node, log_index index) const {
     return is_owed;
 }
 
-/// A node does not know the order of the edits in a gap, or the names of a file that was removed there.
+// Excuse: "A node does not know which names its files had in a gap"
 bool owed_history::may_be_purged(node_id node, log_index index, entry_id file) const {
-    const std::set<log_index>& recorded = nodes_.at(node)->recorded();
+    const std::set<log_index>& recorded = nodes_.at(node).recorded;
     return std::ranges::any_of(past_.purges(), [&](const folder::purge& purge) {
         if (purge.index <= index) return false;
         const auto next = recorded.lower_bound(purge.index);

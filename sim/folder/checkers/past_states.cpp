@@ -114,6 +114,7 @@ void past_states::read_on(const shared_reading& r) {
     });
 }
 
+// Excuse: "A request for an old version can fail if a call of the disk fails meanwhile"
 bool past_states::is_undisturbed(const reading& r) const {
     return owed_.machine_of(r.node).counts().failed_calls == r.failed_calls;
 }

@@ -41,18 +41,11 @@ private:
         std::string bytes;
         std::string file;
     };
-    /// The places that the answer to a purge has named.
-    struct exemptions {
-        bool hidden_disks = false;
-        bool staging = false;
-        bool former_covers = false;  ///< disks that covered a directory, and have left for good
-        bool replaced_files = false;
-        std::string_view answer{};
-    };
+    using path_test = std::function<bool(std::string_view)>;
 
     std::set<content_hash> secrets_of(node_id node, const folder::purge& purge) const;
     bool is_used_elsewhere(const remnant& found) const;
-    std::vector<remnant> search(node_id node, const folder::purge& purge, exemptions exempt) const;
+    std::vector<remnant> search(node_id node, const folder::purge& purge, const path_test& is_exempt) const;
     static std::string in_words(const remnant& found);
 
     world& world_;

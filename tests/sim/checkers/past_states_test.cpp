@@ -135,6 +135,15 @@ TEST_CASE("a history may neither refuse nor break off what it owes") {
     }
 }
 
+TEST_CASE("with overlapping faults, a history may refuse, but may give nothing wrong") {
+    chosen_history h;
+    h.tuned.overlapping_faults = true;
+    const bool refuses = GENERATE(false, true);
+    if (refuses) h.past.refused = history::refusal::too_old;
+    else h.content = "next";
+    CHECK(h.outcome().text.empty() == refuses);
+}
+
 TEST_CASE("a restart excuses only the records after the start of the log") {
     recording_node n;
     const folder::entry saved = n.write('a', "first");
@@ -174,21 +183,22 @@ TEST_CASE("a history with a small limit owes its newest versions") {
     CHECK(n.owes(versions[4]));
 }
 
-TEST_CASE("a step of the clock ages versions only at a start, and only by its size") {
-    const duration step = GENERATE(duration(9 * 24h), duration(11 * 24h));
+TEST_CASE("each start may age the versions by a day") {
     recording_node n;
+    n.tuned.node.history.age = 36h;
     const folder::entry old = n.write('a', "first");
     n.log_base = old.content_version;
     n.write('a', "second");
-    n.box.step_clock(step.count());
+    n.owed.started(sole_node);
     CHECK(n.owes(old));
     n.owed.started(sole_node);
-    CHECK(n.owes(old) == (step < n.tuned.node.history.age));
+    CHECK_FALSE(n.owes(old));
 }
 
 TEST_CASE("no state file may keep a purged version, unless another content has its bytes") {
     const bool is_shared = GENERATE(false, true);
     recording_node n;
+    n.tuned.overlapping_faults = GENERATE(false, true);
     purged_files purges(n.w, n.owed, n.edits, n.faults);
     n.write('a', "the key of the server");
     n.write('a', is_shared ? "the key of the server, and more" : "nothing");

@@ -92,7 +92,9 @@ LOCKSTEP_DECL bool feed_listing::has_moved_on(const std::string& path) const {
 LOCKSTEP_DECL bool feed_listing::lacks(const sim_disk& disk, const content_hash& hash) const {
     const byte_view bytes = history_.bytes_of(hash);
     const edit_history::closed_content* const c = history_.find(bytes);
-    if (!c || c->given_up || c->maybe_lost || c->moved_at != time_point{}) return false;
+    if (!c || c->given_up || c->moved_at != time_point{}) return false;
+    // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called `fsync`."
+    if (c->maybe_lost) return false;
     bool is_there = false;
     const auto search = [&](const disk_inode& top) {
         for_each_file(top, [&](const disk_inode& file) { is_there = is_there || equal(bytes, file.content); });
