@@ -7,7 +7,9 @@
 
 #include <array>
 #include <chrono>
+#include <optional>
 #include <string>
+#include <utility>
 
 namespace lockstep::sim {
 namespace {
@@ -22,6 +24,7 @@ public:
         make_quiet(s_.tuned);
         s_.tuned.policies.log.segment_size = 32 << 10;
         s_.tuned.erases = true;
+        s_.tuned.spaced_faults = true;  // with overlapping faults, no node owes its history
         s_.tuned.node.history.enabled = true;
         s_.tuned.node.history.segment_bytes = random_.between(2 << 10, 16 << 10);
         s_.tuned.node.inline_max = random_.between(2000, 8000);
@@ -64,19 +67,48 @@ public:
     }
     /// Node 1 keeps its old versions on a disk that is away during the last purges.
     void absent_disk() {
-        draw_budgets(world(s_.seed), s_.nodes, s_.tuned);
+        keep_no_spares();
         s_.tuned.mounts = 1;
-        s_.tuned.no_spares = 123;
-        s_.tuned.few_spares = 0;
         directory_ = std::string(mount_prefix) + "1/";
         add_fault(s_, draw(random_, 8s, 20s), fault_kind::unmount, node_id(1), s_.faulty);
+    }
+    /// The directory of node 1 is missing during the last purges. No edit follows, since that would cause a collection.
+    void absent_root() {
+        s_.tuned.state_apart = true;
+        keep_no_spares();
+        s_.tuned.state_disk = random_.one_in(2);
+        edits_end_ = draw(random_, 6s, 12s);
+        add_fault(s_, *edits_end_ + 500ms, fault_kind::root_gone, node_id(1), s_.faulty).by = random_.one_in(2);
+    }
+    /// Nodes fall so far behind that they need a snapshot, and end while they install it.
+    void installs() {
+        keep_log_short();
+        for (duration at = 5s; at < s_.faulty; at += 4s) {
+            const node_id node = any_node();
+            add_fault(s_, at, fault_kind::cut, node, 2500ms);
+            fault& f = add_fault(s_, at + 2s, fault_kind::crash, node, 300ms);
+            f.when = cue_named(cue_verb::gets, "snapshot_answer");
+            f.how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
+            f.at_sync = true;
+            f.call = random_.between(11, 17);  // about there, the node switches to the snapshot
+        }
+    }
+    /// The history cannot be synced while its node saves or installs snapshots, and then the power fails.
+    void failing_history() {
+        keep_log_short();
+        for (duration at = 5s; at < s_.faulty; at += 9s) {
+            const node_id node = any_node();
+            if (random_.one_in(2)) add_fault(s_, at, fault_kind::cut, node, 2s);
+            add_fault(s_, at, fault_kind::fail_calls, node, 6s).by = std::to_underlying(failing_calls::history_syncs);
+            add_fault(s_, at + draw(random_, 5s, 7s), fault_kind::crash, node, 300ms).how = crash_kind::power;
+        }
     }
 
     scenario take() && {
         using enum edit_verb;
         const std::uint64_t names = random_.between(2, 4);
         const auto any_path = [&] { return directory_ + "file" + std::to_string(random_.below(names)); };
-        for (duration at = 2s; at < s_.faulty; at += draw(random_, 200ms, 800ms)) {
+        for (duration at = 2s; at < edits_end_.value_or(s_.faulty); at += draw(random_, 200ms, 800ms)) {
             edit_order order{one_of(random_, std::array{write, save}), any_path(), {}};
             if (random_.one_in(12)) order.verb = random_.one_in(2) ? remove : move;
             else order.number = random_.between(2000, 8000);
@@ -88,6 +120,16 @@ public:
 
 private:
     node_id any_node() { return node_id(random_.between(1, s_.nodes)); }
+    void keep_no_spares() {
+        draw_budgets(world(s_.seed), s_.nodes, s_.tuned);
+        s_.tuned.no_spares = 123;
+        s_.tuned.few_spares = 0;
+    }
+    void keep_log_short() {
+        s_.tuned.node.inline_max = 8000;
+        s_.tuned.node.log_bytes_max = 8 << 10;
+        s_.tuned.node.log_tail_bytes = 0;
+    }
     void fail(failing_calls which, duration restart_every) {
         add_fault(s_, 5s, fault_kind::fail_calls, no_node, s_.faulty).by = static_cast<std::int64_t>(which);
         for (duration at = 10s; at < s_.faulty; at += restart_every) restart_after(at, any_node());
@@ -100,15 +142,17 @@ private:
     random_generator random_;
     scenario s_;
     std::string directory_;
+    std::optional<duration> edits_end_;
 };
 
 }  // namespace
 
 scenario draw_history_work(std::uint64_t seed) {
     constexpr std::uint64_t seeds_apart = 12;  // as `all` draws this theme, so the troubles take turns
-    constexpr std::array troubles{&history_run::small_limit,   &history_run::short_age, &history_run::clock_steps,
-                                  &history_run::failed_writes, &history_run::full_disk, &history_run::absent_disk,
-                                  &history_run::failed_reads,  &history_run::damage};
+    constexpr std::array troubles{&history_run::small_limit,   &history_run::short_age,      &history_run::clock_steps,
+                                  &history_run::failed_writes, &history_run::full_disk,      &history_run::absent_disk,
+                                  &history_run::failed_reads,  &history_run::damage,         &history_run::absent_root,
+                                  &history_run::installs,      &history_run::failing_history};
     history_run run(seed);
     (run.*troubles[seed / seeds_apart % troubles.size()])();
     return std::move(run).take();
