@@ -32,6 +32,7 @@ enum class failing_calls : std::uint8_t {
     users_syncs,      ///< syncs of users' files, with EIO
     log_reads,        ///< reads of a log, with ENOMEM
     all_opens,        ///< each open fails with EMFILE, as in a process that has reached its limit
+    history_syncs,    ///< each sync of the history's records fails with EIO
 };
 
 /// The path without its numbers and hashes. All files of users have the empty class. Without a `state`, there are none.
@@ -79,6 +80,7 @@ private:
     LOCKSTEP_DECL error_code before(machine& m, const pending_call& call);
     LOCKSTEP_DECL std::optional<fault> count_call(machine& m, const pending_call& call);
     LOCKSTEP_DECL error_code draw_fault(machine& m, const pending_call& call);
+    LOCKSTEP_DECL std::optional<failing_calls> fails_in_history(machine& m, const pending_call& call);
     LOCKSTEP_DECL bool fails_on_loop(machine& m, const pending_call& call);
     LOCKSTEP_DECL std::optional<failing_calls> fails_again(machine& m, const pending_call& call);
     LOCKSTEP_DECL call_step note_step(machine& m, const pending_call& call);

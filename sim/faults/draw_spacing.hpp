@@ -9,14 +9,15 @@
 
 namespace lockstep::sim {
 
-/// Of the runs whose faults could overlap, half let them. The others space their faults. Call once `s` has all faults.
+/// Of the runs whose faults could overlap, half let them. The others space their faults, and so does a theme that has
+/// asked for it. Call once `s` has all faults.
 inline void draw_spacing(scenario& s, bool may_overlap = true) {
     if (s.workload != workload_kind::folder) return;
     const auto upsetting = std::ranges::count_if(s.faults, upsets_recovery, &fault::kind);
     const bool repeats = std::ranges::any_of(s.faults, [](const fault& f) {
         return upsets_recovery(f.kind) && (hits_rare_steps(f.kind) || f.kind == fault_kind::crash_loop);
     });
-    const bool could_overlap = repeats || upsetting > 1;
+    const bool could_overlap = (repeats || upsetting > 1) && !s.tuned.spaced_faults;
     s.tuned.overlapping_faults = may_overlap && could_overlap && world(s.seed).fork("overlapping faults").one_in(2);
     s.tuned.spaced_faults = upsetting != 0 && !s.tuned.overlapping_faults;
 }

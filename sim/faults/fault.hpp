@@ -203,7 +203,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "restore", .by = true, .lasts = true, .low = 0, .high = 3},
     {.name = "remove-control"},
     {.name = "start-copy", .by = true, .low = 0, .high = 1},
-    {.name = "fail-calls", .by = true, .lasts = true, .anybody = true, .low = 0, .high = 9},
+    {.name = "fail-calls", .by = true, .lasts = true, .anybody = true, .low = 0, .high = 10},
     {.name = "crash-in-calls", .lasts = true, .anybody = true},
     {.name = "break-links", .lasts = true, .anybody = true},
     {.name = "invite", .anybody = true},

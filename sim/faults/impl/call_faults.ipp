@@ -140,6 +140,7 @@ LOCKSTEP_DECL std::optional<fault> call_faults::count_call(machine& m, const pen
 LOCKSTEP_DECL error_code call_faults::draw_fault(machine& m, const pending_call& call) {
     constexpr std::uint64_t crash_one_in = 16, cue_one_in = 4, start_rarity = 8, everyday_rarity = 5;
     constexpr duration start_time = std::chrono::milliseconds(20);
+    if (const auto like = fails_in_history(m, call)) return fail(m, call, *like);
     if (!spacing_.allows_fault(m)) return {};
     target& t = targets_.at(m.id());
     if (t.unsynced != 0 && is_sync(call.kind) &&
@@ -171,6 +172,18 @@ LOCKSTEP_DECL error_code call_faults::draw_fault(machine& m, const pending_call&
     return {};
 }
 
+/// The directory recovers without the history, so these calls also fail during a start in a run with spaced faults.
+LOCKSTEP_DECL std::optional<failing_calls> call_faults::fails_in_history(machine& m, const pending_call& call) {
+    using enum failing_calls;
+    const auto hits = [&, &until = targets_.at(m.id()).fails_until](failing_calls which) {
+        return until.contains(which) && world_.now() < until.at(which) &&
+               class_of_file(detail::path_of(call, m.disk()), m.options().state).contains("/history/");
+    };
+    if (is_sync(call.kind) && hits(history_syncs)) return history_syncs;
+    if (detail::is_lookup(call) && hits(history_lookups) && random_.one_in(8)) return lookups;
+    return std::nullopt;
+}
+
 /// These calls are few, and most belong to a start. So they have steps of their own, which each process counts anew.
 LOCKSTEP_DECL bool call_faults::fails_on_loop(machine& m, const pending_call& call) {
     const auto& fails_until = targets_.at(m.id()).fails_until;
@@ -190,8 +203,6 @@ LOCKSTEP_DECL std::optional<failing_calls> call_faults::fails_again(machine& m, 
     const auto is_of_log = [&] { return file().ends_with("/wal-.log"); };
     if (is_on(all_opens) && detail::opens(call.kind)) return all_opens;
     if (is_on(zeroings) && detail::writes_zeros(call) && is_of_log() && random_.one_in(2)) return changes;
-    if (is_on(history_lookups) && detail::is_lookup(call) && file().ends_with("/history/") && random_.one_in(8))
-        return lookups;
     if (is_on(users_syncs) && call.kind == fs_call::sync_file && file().empty() && random_.one_in(4)) return syncs;
     if (is_on(log_reads) && call.kind == fs_call::read && is_of_log() && random_.one_in(4)) return log_reads;
     return std::nullopt;
@@ -220,7 +231,8 @@ LOCKSTEP_DECL error_code call_faults::fail(machine& m, const pending_call& call,
     if (!call.bytes.empty() && random_.one_in(2)) f.written = random_.below(call.bytes.size());
     const error_code error = fail_as(m, call, f);
     // A start would hide a call that is never repeated.
-    if (which != failing_calls::log_reads && which != failing_calls::all_opens) plan_crash(m, call);
+    using enum failing_calls;
+    if (which != log_reads && which != all_opens && which != history_syncs) plan_crash(m, call);
     return error;
 }
 
