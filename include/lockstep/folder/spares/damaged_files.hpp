@@ -31,7 +31,7 @@ public:
             for (const catalog::user_file& file : context_.known.user_files(good.hash))
                 if (file.record.id == good.id) context_.failed(c->manifest, file.at);
         has_changed_ = true;
-        const char* const next = why == errc::corrupt ? ". They are kept, and the cluster's version returns" : "";
+        const char* const next = why == errc::corrupt ? outcome : "";
         context_.node.observe(
             {report::level::warning, path_of(good.id) + " seems damaged on this node: " + explain(why) + next});
     }
@@ -74,6 +74,9 @@ public:
 
 private:
     static constexpr std::string_view file_name = "damaged";
+    static constexpr const char* outcome =
+        ". The node cannot tell damage from an edit that kept the size and the mtime, so it keeps these bytes, "
+        "and the cluster's version returns";
     static constexpr duration check_pause_min = std::chrono::seconds(1);
     static constexpr duration retry_after = std::chrono::seconds(1);
     static constexpr int rest_factor = 10;  ///< repeated work takes a tenth of the time at most
