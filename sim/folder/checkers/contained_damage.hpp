@@ -31,7 +31,7 @@ public:
 
     void after_event(world&) override {
         for (; decays_seen_ < history_.decays().size(); ++decays_seen_) watch(history_.decays()[decays_seen_]);
-        // A crash may lose the newest record of a file.
+        // A crash may lose the newest record of a file, so that an earlier read counts as the last one.
         for (watched& file : watched_) {
             const node_view node = view_(file.session.node);
             if (!node.tracker || node.tracker->session() == file.session) continue;
@@ -83,7 +83,8 @@ private:
     void watch(const edit_history::decay& decay) {
         const node_view node = view_(decay.node);
         const inode_ptr file = node.disk->find(root_ + "/" + decay.path);
-        // In memory, each difference is an edit.
+        // Excuse: "Damage also counts as an edit on tmpfs, and in a file that was open or just written when the node
+        // last read it."
         if (!node.tracker || !file || !file->pool->options.stamps_mappings) return;
         const sync::known_record known = node.tracker->local().find_path(decay.path);
         const folder::entry* const e = known ? node.committed->find(known->id) : nullptr;

@@ -1,7 +1,6 @@
 // Checks that successive edits on one node never conflict with each other, however its process was stopped in between.
 // A file that only one program saves must have no conflict copies from that node, and must end up with the last save.
-// Only the bytes that a power failure leaves in the file may become a conflict copy, and saves that build on them
-// before the node has put the committed version back.
+// This is the exact result, so a run whose faults may overlap does not ask for it.
 // Source: docs/operating/files.md, "Conflicts".
 #pragma once
 
@@ -27,36 +26,38 @@ public:
     void add(const saver& s) { savers_.push_back(&s); }
 
     void at_end(world& w) override {
-        const inode_ptr top = disk_.find(root_);
-        if (!top) return;
-        for (const saver* s : savers_) {
-            if (s->saves() == 0 || excused_(s->node(), as_bytes(s->last()))) continue;
-            w.judged(checker_id::successive_saves);
-            const std::string name = s->name();
-            // Another node may legitimately make a conflict copy of data that a power failure left in its replica.
-            const std::string own = ".conflict-n" + std::to_string(s->node().value) + "-";
-            std::map<std::string, byte_view> copies;
-            for (const auto& [other, inode] : top->entries)
-                if (other.starts_with(name + ".") && other.contains(own)) copies[other] = inode->content;
-            bool is_last_a_copy = false;
-            for (const auto& copy : copies) {
-                const byte_view content = copy.second;
-                const auto precedes = [&](const auto& earlier) { return s->builds_on(content, earlier.second); };
-                if (std::ranges::any_of(copies, precedes)) is_last_a_copy |= as_text(content) == s->last();
-                else if (!s->was_interrupted(content) && !excused_(s->node(), content))
-                    w.fail(exit_class::correctness,
-                           "node " + std::to_string(s->node().value) + " is in conflict with itself: " + copy.first,
-                           "in conflict with itself");
-            }
-            if (!s->is_sure() || is_last_a_copy) continue;
-            const auto there = top->entries.find(name);
-            if (there == top->entries.end() || as_text(there->second->content) != s->last())
-                w.fail(exit_class::correctness, name + " does not contain the last save: " + s->last(),
-                       "an older save has the name");
-        }
+        if (const inode_ptr top = disk_.find(root_))
+            for (const saver* s : savers_)
+                if (s->saves() != 0) judge(w, *s, *top);
     }
 
 private:
+    void judge(world& w, const saver& s, const disk_inode& top) const {
+        // Excuse: "If the node has lost its record of the files on its disk, edits that were made while it was stopped
+        // become conflict copies"
+        const auto may_look_old = [&](const std::string& save) { return excused_(s.node(), as_bytes(save)); };
+        w.judged(checker_id::successive_saves);
+        const std::string node = std::to_string(s.node().value);
+        std::map<std::string, std::string> copies;  // names, by content
+        for (const auto& [name, inode] : top.entries)
+            if (name.starts_with(s.name() + ".") && name.contains(".conflict-n" + node + "-"))
+                copies.emplace(as_text(inode->content), name);
+        for (const auto& copy : copies) {
+            const auto precedes = [&](const auto& earlier) { return s.builds_on(copy.first, earlier.first); };
+            // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
+            if (s.is_doubtful(copy.first) || std::ranges::any_of(copies, precedes) || may_look_old(copy.first))
+                continue;
+            w.fail(exit_class::correctness, "node " + node + " is in conflict with itself: " + copy.second,
+                   "in conflict with itself");
+        }
+        // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called `fsync`."
+        if (!s.is_sure() || copies.contains(s.last()) || may_look_old(s.last())) return;
+        const auto there = top.entries.find(s.name());
+        if (there == top.entries.end() || as_text(there->second->content) != s.last())
+            w.fail(exit_class::correctness, s.name() + " does not contain the last save: " + s.last(),
+                   "an older save has the name");
+    }
+
     const sim_disk& disk_;
     std::string root_;
     std::function<bool(node_id, byte_view)> excused_;

@@ -1,6 +1,7 @@
 // Checks the decision behind `/readyz`. A ready node has had each file that was committed when it started, or when it
 // last lacked its leader or a disk. Its own users may have changed a file, and it need not write where it may not.
 // It holds no removal, knows of no damaged file, and has a leader and its vote. In the end, each member is ready.
+// Which files it has had is part of the exact result, and is not judged in a run whose faults may overlap.
 // Source: docs/operating/containers.md, "Readiness".
 #pragma once
 
@@ -20,7 +21,8 @@ namespace lockstep::sim {
 /// Watches one machine. Must live until the disk's last change.
 class true_readiness final : public disk_observer {
 public:
-    true_readiness(world& w, sim_disk& disk, node_id node) : world_(w), disk_(disk), node_(node), shown_(disk) {
+    true_readiness(world& w, sim_disk& disk, node_id node, bool is_exact = true)
+        : world_(w), disk_(disk), node_(node), is_exact_(is_exact), shown_(disk) {
         disk.add_observer(*this);
     }
 
@@ -59,7 +61,7 @@ public:
 private:
     void require_files(const node_status& s, const folder::tree& committed, log_index owed) {
         if (s.applied < owed) return wrong("is ready before it has caught up", "index " + std::to_string(owed.value));
-        if (is_hindered_) return;
+        if (is_hindered_ || !is_exact_) return;
         committed.for_each([&](const folder::entry& e) {
             if (e.type != folder::entry_type::file || std::max(e.content_version, e.placement_version) > owed) return;
             if (!s.only.empty() && has_moved_after(committed, e, owed)) return;  // it may have been outside the part
@@ -98,6 +100,7 @@ private:
     world& world_;
     const sim_disk& disk_;
     node_id node_;
+    bool is_exact_;
     shown_contents shown_;                ///< since the start of the process
     std::set<std::uint64_t> given_up_;    ///< the contents that users have changed or removed here
     std::optional<log_index> owed_;       ///< until the node is ready

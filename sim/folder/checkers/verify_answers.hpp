@@ -1,11 +1,12 @@
 // Checks the answers of `verify` against the disk, in both directions:
 // - It counts each committed file below its path. A file passes, or is repaired, only if the disk has had its bytes.
-// - It reports damage only where bytes have changed without a new ctime, or where the disk has failed. The same holds
-//   for the damage that the node finds by itself. A write that keeps the mtime may count too, unless it was watched.
+// - It reports damage only if bytes have changed without a trace, or the disk has failed, since the last verification
+//   that found all files intact. The same holds for the damage that the node finds by itself.
 // - In a cluster at rest, it names no intact file, and repairs each other one.
 // Source: docs/operating/disks.md, "Verify the files".
 #pragma once
 
+#include <sim/disk/file_version.hpp>
 #include <sim/folder/checkers/shown_contents.hpp>
 
 #include <lockstep/folder/spares/verification.hpp>
@@ -18,6 +19,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -40,15 +42,16 @@ public:
         findings_.clear();
         intact_.clear();
         shown_.begin();
+        note_power_failures();
+        has_new_cause_ = false;
         for_each_asked([this](const folder::entry& file, const std::string& path) {
             if (is_intact(file, path)) intact_.insert(path);
         });
     }
-    /// Call once the node has met a read error, or has had damaged bytes to build a file from.
-    void disk_failed() noexcept { has_failed_ = true; }
-
+    /// Call whenever the node has met a read error, or has had damaged bytes to build a file from.
+    void disk_failed() noexcept { causes_.may_be_damaged = has_new_cause_ = true; }
     /// Call once the node has restarted or polls, or its watcher has lost events.
-    void events_lost() noexcept { has_lost_events_ = true; }
+    void events_lost() noexcept { causes_.may_miss_events = true; }
 
     void answered(const verify_progress& progress, const folder::tree& committed) {
         for (const verify_finding& finding : progress.findings) findings_.emplace(finding.path, finding);
@@ -56,41 +59,54 @@ public:
         std::uint64_t files = 0;
         for_each_asked([&](const folder::entry& file, const std::string& path) {
             ++files;
-            if (has_stayed(file, committed)) judge(file, path);
+            if (has_stayed(file, committed)) judge(file, path, committed);
         });
         if (progress.files_total != files || progress.files_done != files) wrong("miscounts the files", asked_.path);
+        const bool covers_all = asked_.path.empty() && tree_.digest() == committed.digest();
+        if (covers_all && intact_.size() == files && findings_.empty() && !has_new_cause_) causes_ = {};
     }
 
-    /// Takes node_status::damages_found.
-    void counted(std::uint64_t damages) {
-        if (damages == 0 || has_failed_ || has_silent_change_ || disk_.power_losses() != 0) return;
-        if (may_have_missed_write()) return;
+    /// Takes node_status::damages_found, also before the last answer of a verification.
+    void counted(std::uint64_t damages, const folder::tree& committed) {
+        if (damages <= std::exchange(damages_, damages) || may_find_damage(committed)) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " finds damage on a sound disk");
     }
 
 private:
     using kind = verify_finding::kind;
 
-    void judge(const folder::entry& file, const std::string& path) {
+    /// The reasons for which the node may find damage.
+    struct causes {
+        bool may_be_damaged = false;
+        bool may_miss_events = false;
+        std::vector<file_version> overwritten;  ///< by users
+        std::vector<file_version> dated;        ///< a user has set their mtime, as `cp -p` and a restore do
+    };
+
+    void judge(const folder::entry& file, const std::string& path, const folder::tree& committed) {
         world_.judged(checker_id::verify_answers);
         const bool is_named = findings_.contains(path);
         const auto is = [&](kind what) { return is_named && findings_.at(path).what == what; };
         const bool passes = !is_named || is(kind::repaired);
         if (passes && !(asked_.is_at_rest ? is_intact(file, path) : shown_.contains(file.hash)))
             wrong("misses a difference", path);
-        if ((is(kind::repaired) || is(kind::damaged)) && !may_be_damaged(file, path))
+        const bool was_sound = intact_.contains(path) && !asked_.has_known_damage;
+        if ((is(kind::repaired) || is(kind::damaged)) && (asked_.is_at_rest ? was_sound : !may_find_damage(committed)))
             wrong("reports damage where there is none", path);
         if (asked_.is_at_rest && !passes) wrong("gives up on a file at rest", path + ": " + findings_.at(path).why);
     }
 
-    bool may_be_damaged(const folder::entry& file, const std::string& path) {
-        const bool was_sound = intact_.contains(path) && !asked_.has_known_damage;
-        if (asked_.is_at_rest) return !was_sound;
+    bool may_find_damage(const folder::tree& committed) {
         note_power_failures();
-        if (may_have_missed_write()) return true;
-        return has_failed_ || (was_sound ? unstamped_.contains(edit_history::key(file.hash)) : !unstamped_.empty());
+        if (causes_.may_be_damaged || !causes_.may_miss_events) return causes_.may_be_damaged;
+        std::vector<file_version> known = causes_.overwritten;
+        committed.for_each(
+            [&](const folder::entry& e) { known.push_back({e.size, disk_.root()->pool->stored(e.mtime_ns), e.hash}); });
+        // Excuse: "An edit that keeps a file's size and mtime looks like damage if the node misses it"
+        return std::ranges::any_of(causes_.dated, [&](const file_version& edited) {
+            return std::ranges::any_of(known, [&](const file_version& old) { return left_no_trace(old, edited); });
+        });
     }
-    bool may_have_missed_write() const { return has_unwatched_write_ || (has_hidden_write_ && has_lost_events_); }
     bool is_intact(const folder::entry& file, const std::string& path) const {
         const inode_ptr inode = disk_.find(root_ + "/" + path);
         return inode && inode->type == file_type::regular && inode->altered.empty() && inode->unreadable.empty() &&
@@ -113,28 +129,27 @@ private:
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
     void altering(const disk_inode& file, alteration how) override {
         if (disk_.actor() != sim_disk::user || how == alteration::unlink) return;
-        note_power_failures();
-        before_ = {edit_history::key(file.content), file.ctime_ns};
-        last_write_ = {file.serial, file.mtime_ns};
+        before_ = file_version::of(file.content, file.mtime_ns);
+        causes_.overwritten.push_back(*before_);
+        has_new_cause_ = true;
     }
     void inode_changed(const disk_inode& file, inode_change how) override {
-        if (how == inode_change::torn && file.before_loss) unstamped_.insert(edit_history::key(*file.before_loss));
-        if (how == inode_change::mtime && last_write_ == std::pair(file.serial, file.mtime_ns)) note_hidden_write(file);
         const auto old = std::exchange(before_, {});
-        if (!old) return;
-        (old->second == file.ctime_ns ? unstamped_ : overwritten_).insert(old->first);
-        if (old->second == file.ctime_ns && file.ctime_ns != disk_.clock_ns()) has_silent_change_ = true;
-    }
-    /// Only the top directory is sure to have a watch. A new directory or hard link gets one from the next scan.
-    void note_hidden_write(const disk_inode& file) {
-        has_hidden_write_ = true;
+        // A flipped bit and a write through a mapping have neither an event nor a new ctime.
+        if (old && file.ctime_ns != disk_.clock_ns() &&
+            left_no_trace(*old, file_version::of(file.content, file.mtime_ns)))
+            disk_failed();
+        if (how != inode_change::mtime || disk_.actor() != sim_disk::user || file.type != file_type::regular) return;
+        causes_.dated.push_back(file_version::of(file.content, file.mtime_ns));
+        has_new_cause_ = true;
+        // Only the top directory is sure to have a watch. A new directory or hard link gets one from the next scan.
         const inode_ptr top = disk_.find(root_);
         const auto is_file = [&](const auto& entry) { return entry.second.get() == &file; };
-        if (file.links != 1 || !top || std::ranges::none_of(top->entries, is_file)) has_unwatched_write_ = true;
+        if (file.links != 1 || !top || std::ranges::none_of(top->entries, is_file)) events_lost();
     }
-    /// A power failure may take back the ctime of a write.
     void note_power_failures() {
-        if (std::exchange(power_losses_, disk_.power_losses()) != disk_.power_losses()) unstamped_.merge(overwritten_);
+        // Excuse: "A power failure can change a file's bytes without changing its timestamps."
+        if (std::exchange(power_losses_, disk_.power_losses()) != disk_.power_losses()) disk_failed();
     }
 
     void wrong(const std::string& what, const std::string& where) {
@@ -153,16 +168,11 @@ private:
     std::set<std::string> intact_;
     std::map<std::string, verify_finding> findings_;
 
-    std::optional<std::pair<std::uint64_t, std::int64_t>> before_;  ///< content and ctime, during a user's write
-    std::set<std::uint64_t> overwritten_;                           ///< the contents that a stamped write has ended
-    std::set<std::uint64_t> unstamped_;                             ///< those that have ended without a new ctime
-    std::pair<std::uint64_t, std::int64_t> last_write_;  ///< the serial of its inode, and the mtime before it
+    causes causes_;
+    bool has_new_cause_ = false;          ///< since the verification began
+    std::optional<file_version> before_;  ///< during a user's write
     std::uint64_t power_losses_ = 0;
-    bool has_hidden_write_ = false;  ///< a user has written to a file, and has restored its mtime
-    bool has_unwatched_write_ = false;
-    bool has_lost_events_ = false;
-    bool has_failed_ = false;
-    bool has_silent_change_ = false;  ///< bytes have changed after the clock tick of a ctime that stayed
+    std::uint64_t damages_ = 0;
 };
 
 }  // namespace lockstep::sim

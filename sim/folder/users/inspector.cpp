@@ -17,7 +17,7 @@ class inspector::post {
 public:
     post(const inspector& owner, machine& m)
         : owner_(owner), cluster_(owner.cluster_), w_(cluster_.in), machine_(m), id_(m.id()),
-          random_(w_.fork("inspector", id_.value)), readiness_(w_, m.disk(), id_),
+          random_(w_.fork("inspector", id_.value)), readiness_(w_, m.disk(), id_, !cluster_.tuned.overlapping_faults),
           answers_(w_, m.disk(), id_, cluster_.root) {
         probe_within(ready_pause_max);
         if (has_files()) verify_later();
@@ -110,9 +110,7 @@ private:
         if (!node) return false;
         node->ask_peers();
         const node_status s = node->status();
-        note_disk_failures();
-        note_lost_events(s);
-        answers_.counted(s.damages_found);
+        note_damage(s, node->committed);
         const bool has_no_vote = lacks_vote(node->core);
         readiness_.probed(s, node->committed, owner_.applied_, has_no_vote && !node->may_be_rolled_back);
         if (!s.can_stand_in() && !has_no_vote && !gets_no_vote()) return false;
@@ -139,11 +137,12 @@ private:
                (!has_files() || std::ranges::any_of(members.committed().voters, is_lost));
     }
 
-    void note_lost_events(const node_status& s) {
+    void note_damage(const node_status& s, const folder::tree& committed) {
+        const std::uint64_t failed_calls = machine_.counts().failed_calls;
+        const bool has_failed = std::exchange(failed_calls_, failed_calls) != failed_calls;
+        if (has_failed || cluster_.losses.at(id_).has_damaged_chunks()) answers_.disk_failed();
         if (s.polling || s.rescans != 0) answers_.events_lost();
-    }
-    void note_disk_failures() {
-        if (machine_.counts().failed_calls != 0 || cluster_.losses.at(id_).has_damaged_chunks()) answers_.disk_failed();
+        answers_.counted(s.damages_found, committed);
     }
 
     void verify_later() {
@@ -171,8 +170,7 @@ private:
         verification_->next([this](const verify_progress& progress) {
             const auto node = cluster_.node(id_);
             if (!node) return;
-            note_disk_failures();
-            if (progress.is_last) note_lost_events(node->status());
+            if (progress.is_last) note_damage(node->status(), node->committed);
             answers_.answered(progress, node->committed);
             if (progress.is_last) verification_.reset();
             else read_on();
@@ -188,6 +186,7 @@ private:
     true_readiness readiness_;
     verify_answers answers_;
     std::shared_ptr<verification> verification_;
+    std::uint64_t failed_calls_ = 0;
     bool is_awaited_ = false;
     bool has_started_ = false;
 };

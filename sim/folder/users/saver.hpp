@@ -2,13 +2,17 @@
 // writer, so successive saves must never conflict, and the file must end up with the last save.
 #pragma once
 
+#include <sim/disk/file_version.hpp>
 #include <sim/disk/sim_disk.hpp>
 #include <sim/folder/users/edit_history.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -31,8 +35,9 @@ public:
     void stop() noexcept { goes_on_ = false; }
     void power_lost() {
         sure_ = false;
+        before_boot_ = versions_;
         for_each_file(*disk_.root(), [this](const disk_inode& file) {
-            if (written_.contains(file.serial)) interrupted_.emplace(as_text(file.content));
+            if (written_.contains(file.serial)) doubtful_.emplace(as_text(file.content));
         });
     }
 
@@ -43,12 +48,11 @@ public:
     const std::string& last() const noexcept { return last_; }
     /// False if a power failure or a full disk may have destroyed the last save.
     bool is_sure() const noexcept { return sure_; }
-    /// Whether a power failure left these bytes in one of the saved files.
-    bool was_interrupted(byte_view content) const { return interrupted_.contains(std::string(as_text(content))); }
-
-    /// Whether `content` was saved after a power failure had left `torn`, and before the node next wrote the file.
-    bool builds_on(byte_view content, byte_view torn) const {
-        return saves_on_.contains({std::string(as_text(content)), std::string(as_text(torn))});
+    /// Whether a power failure left these bytes in one of the saved files, or their save left no trace after one.
+    bool is_doubtful(std::string_view content) const { return doubtful_.contains(std::string(content)); }
+    /// Whether `save` came after the doubtful bytes `origin`, and before the node next wrote the file.
+    bool builds_on(const std::string& save, const std::string& origin) const {
+        return origins_.contains(save) && origins_.at(save).contains(origin);
     }
 
 private:
@@ -75,9 +79,9 @@ private:
             "save " + std::to_string(saves_ + 1) + " of node " + std::to_string(node_.value) + "\n";
         if (const inode_ptr old = disk_.find(root_ + "/" + name())) {
             if (!written_.contains(old->serial)) unrepaired_.clear();
-            else if (was_interrupted(old->content)) unrepaired_.emplace(as_text(old->content));
+            else if (is_doubtful(as_text(old->content))) unrepaired_.emplace(as_text(old->content));
         }
-        for (const std::string& torn : unrepaired_) saves_on_.emplace(text, torn);
+        origins_[text] = unrepaired_;
         const bool renames = random_.one_in(2);
         const std::string at = renames ? name() + ".new" : name();
         const auto file = disk_.open_file(sim_disk::user, root, at, open_mode::create_or_open, 0644);
@@ -85,6 +89,10 @@ private:
         written_.insert(disk_.inode_of(*file)->serial);
         const bool written = disk_.resize(*file, 0) && disk_.write_at(*file, 0, as_bytes(text));
         history_.stood(disk_.inode_of(*file)->content);
+        const file_version saved = file_version::of(as_bytes(text), disk_.inode_of(*file)->mtime_ns);
+        if (std::ranges::any_of(before_boot_, [&](const file_version& old) { return left_no_trace(old, saved); }))
+            doubtful_.insert(text);
+        versions_.push_back(saved);
         disk_.close(*file);
         if (!written) {  // the disk is full; the previous save may be lost
             sure_ = sure_ && renames;
@@ -109,9 +117,11 @@ private:
     random_generator random_;
     std::string last_;
     std::set<std::uint64_t> written_;  ///< the serials of the saved files
-    std::set<std::string> interrupted_;
+    std::vector<file_version> versions_;
+    std::vector<file_version> before_boot_;  ///< `versions_` at the last power failure
+    std::set<std::string> doubtful_;
     std::set<std::string> unrepaired_;  ///< those that saves have replaced since the node last wrote the file
-    std::set<std::pair<std::string, std::string>> saves_on_;
+    std::map<std::string, std::set<std::string>> origins_;  ///< `unrepaired_` at the time of each save
     std::uint64_t root_serial_ = 0;
     std::uint64_t saves_ = 0;
     bool goes_on_ = false;

@@ -18,6 +18,7 @@ struct inspection_bench : disk_bench {
         file.where = {root_entry, "f"};
         file.type = folder::entry_type::file;
         file.hash = sha256(as_bytes("good"));
+        file.size = 4;
         file.content_version = log_index(5);
         tree.put(file);
         status.set_state(node_state::ready);
@@ -74,10 +75,34 @@ TEST_CASE("a node finds damage only on a disk that has some") {
     const bool is_damaged = GENERATE(false, true);
     if (is_damaged) b.disk.decay(*b.disk.find("/data/f"));
     else b.write("/data", "f", "edit");
-    b.answers.counted(0);
+    b.answers.counted(0, b.tree);
     CHECK(b.verdict().empty());
-    b.answers.counted(1);
+    b.answers.counted(1, b.tree);
     CHECK(b.verdict() == (is_damaged ? "" : "node 1 finds damage on a sound disk"));
+}
+
+TEST_CASE("a power failure explains damage only until a verification has found all files intact") {
+    inspection_bench b;
+    b.place_file();
+    b.disk.sync_volume_of(b.disk.open_directory(sim_disk::user, "/").value());
+    b.disk.lose_power();
+    b.answers.counted(1, b.tree);
+    b.answers.began({}, b.tree);
+    b.answer({});
+    b.answers.counted(1, b.tree);
+    CHECK(b.verdict().empty());
+    b.answers.counted(2, b.tree);
+    CHECK(b.failed_checker() == "verify_answers");
+}
+
+TEST_CASE("a file with the committed size and mtime may count as damage if the node has missed its events") {
+    inspection_bench b;
+    b.write("/data", "f", "evil");
+    const bool keeps_mtime = GENERATE(false, true), is_missed = GENERATE(false, true);
+    REQUIRE(b.disk.set_mtime_at(b.disk.open_directory(sim_disk::user, "/data").value(), "f", keeps_mtime ? 0 : 1));
+    if (is_missed) b.answers.events_lost();
+    b.answers.counted(1, b.tree);
+    CHECK(b.verdict().empty() == (keeps_mtime && is_missed));
 }
 
 TEST_CASE("a ready node has the files from before its start, and from before it lost its leader") {
