@@ -19,8 +19,14 @@ class story_drawer {
 public:
     explicit story_drawer(std::uint64_t seed) : random_(world(seed).fork("story")), out_(seed) {}
 
-    scenario draw_episodes() && { return draw_all(&story_drawer::episode); }
-    scenario draw_kills() && { return draw_all(&story_drawer::kill_and_power_failure); }
+    scenario draw_episodes() && {
+        if (random_.one_in(overlapping_one_in)) out_.let_faults_overlap();
+        return draw_all(&story_drawer::episode);
+    }
+    scenario draw_kills() && {
+        out_.let_faults_overlap();
+        return draw_all(&story_drawer::kill_and_power_failure);
+    }
 
 private:
     scenario draw_all(void (story_drawer::*add_episode)()) {
@@ -35,6 +41,7 @@ private:
         return std::move(out_.what);
     }
 
+    static constexpr std::uint64_t overlapping_one_in = 4;
     static constexpr std::uint64_t episodes_min = 4, episodes_max = 16;
     static constexpr std::uint64_t edits_in_turn_max = 5;
     static constexpr std::uint64_t syncs_max = 8, calls_max = 160;  ///< about what one turn takes
@@ -431,7 +438,7 @@ private:
         if (!random_.one_in(6)) move_on_without(node);
         if (random_.one_in(4)) turn(node);
         out_.add(story_verb::mend, node);
-        while (random_.one_in(4)) {
+        while (out_.what.tuned.overlapping_faults && random_.one_in(2)) {
             crash_in_start(node);
             if (random_.one_in(2)) move_on_without(node);
         }

@@ -4,16 +4,13 @@
 
 #include <range/v3/algorithm/any_of.hpp>
 #include <range/v3/algorithm/contains.hpp>
-#include <range/v3/algorithm/copy_if.hpp>
 #include <range/v3/algorithm/count.hpp>
 #include <range/v3/range/conversion.hpp>
 #include <range/v3/view/concat.hpp>
 #include <range/v3/view/map.hpp>
 
 #include <algorithm>
-#include <iterator>
 #include <span>
-#include <utility>
 
 namespace lockstep::sim::turns {
 namespace {
@@ -65,20 +62,23 @@ void open_edits::add(const path_set& paths, const plain_tree& before, const plai
 void open_edits::join(open_edits other) { paths_.merge(other.paths_); }
 
 void open_edits::lost_power(const plain_tree& disk) {
-    if (std::exchange(has_lost_power_, true) && is_in_doubt()) return;
-    remains_ = covered_part(disk);
-    const auto is_suspect = [&](const item& file) {
-        return (!is_read_ || was_edited_and_moved(file)) && may_look_torn(file);
-    };
-    const std::vector<item> written = new_files();
-    ranges::copy_if(written, std::back_inserter(suspects_), is_suspect);
-    if (remains_ != last_tree()) doubt_ = doubt::lost;
-    else if (!suspects_.empty()) doubt_ = doubt::unproven;
+    const plain_tree left = covered_part(disk), last = last_tree();
+    remains_.append_range(left | ranges::views::values);
+    // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
+    for (const item& file : last | ranges::views::values) {
+        const auto had_it = [&](const past& p) { return p.states[0].id == file.id && p.states[0].bytes == file.bytes; };
+        const bool is_written = file.type == item_type::file && !ranges::any_of(paths_ | ranges::views::values, had_it);
+        if (is_written && (!is_read_ || was_edited_and_moved(file)) && may_look_torn(file)) suspects_.push_back(file);
+    }
+    if (!suspects_.empty()) doubt_ = std::max(doubt_, doubt::unproven);
+    // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called `fsync`."
+    if (left != last) doubt_ = doubt::lost;
 }
 
-void open_edits::followed_boot(const plain_tree& disk) {
-    lost_power(disk);
-    has_lost_power_ = false;
+bool open_edits::has_no_trace_of(const item& file) const {
+    return ranges::any_of(all_states(), [&](const item& old) {
+        return old.id == file.id && left_no_trace(old.version(), file.version());
+    });
 }
 
 /// A file of its old size may also have been overwritten in place.
@@ -86,14 +86,18 @@ bool open_edits::may_look_torn(const item& file) const {
     const auto has_its_size = [&](const item& other) {
         return other.bytes != file.bytes && other.bytes.size() == file.bytes.size();
     };
-    return has_torn_form(file.bytes) ||
+    return has_torn_form(file.bytes) || has_no_trace_of(file) ||
            (file.bytes.size() > memory_page_bytes && ranges::any_of(all_states(), has_its_size));
 }
 
-void open_edits::committed(const plain_tree& cluster) {
-    has_temporary_name_ = ranges::any_of(cluster | ranges::views::keys, [this](const std::string& path) {
+bool open_edits::has_temporary_name_in(const plain_tree& tree) const {
+    return ranges::any_of(tree | ranges::views::keys, [this](const std::string& path) {
         return without_temporary_name(path) != path && covers(path);
     });
+}
+
+void open_edits::committed(const plain_tree& cluster) {
+    has_temporary_name_ = has_temporary_name_in(cluster);
     for (auto& [path, of] : paths_) {
         const item& state = item_at(cluster, path);
         while (of.has(state) && of.states[of.committed] != state) ++of.committed;
@@ -119,10 +123,7 @@ bool open_edits::is_committed() const {
 }
 
 bool open_edits::awaits_name(const plain_tree& found) const {
-    return doubt_ == doubt::lost && ranges::any_of(found | ranges::views::keys, [this](const std::string& path) {
-               const std::size_t below = path.find('/', path.find(".lockstep-"));
-               return below != path.npos && paths_.contains(without_temporary_name(path) + path.substr(below));
-           });
+    return doubt_ == doubt::lost && has_temporary_name_in(found);
 }
 
 plain_tree open_edits::covered_part(plain_tree tree) const {
@@ -143,18 +144,6 @@ std::vector<item> open_edits::all_states() const {
     return all;
 }
 
-/// The files whose last bytes these edits have written.
-std::vector<item> open_edits::new_files() const {
-    std::vector<item> files;
-    for (const past& of : paths_ | ranges::views::values) {
-        const item& last = of.states.back();
-        const auto had_it = [&](const past& p) { return p.states[0].id == last.id && p.states[0].bytes == last.bytes; };
-        if (last.type == item_type::file && !ranges::any_of(paths_ | ranges::views::values, had_it))
-            files.push_back(last);
-    }
-    return files;
-}
-
 /// The node looks at the new path of such a file only after the first edit is decided.
 bool open_edits::was_edited_and_moved(const item& file) const {
     std::ptrdiff_t states_elsewhere = 0;
@@ -165,82 +154,64 @@ bool open_edits::was_edited_and_moved(const item& file) const {
 
 bool open_edits::is_copy(const std::string& path) const { return !paths_.contains(path) && original_of(path) != path; }
 
+/// Each file begins empty, so an empty one is whole only with the mtime that it had then.
+bool open_edits::is_torn(const item& found) const {
+    return found.type == item_type::file && !ranges::any_of(all_states(), [&](const item& whole) {
+               return whole.bytes == found.bytes && (!found.bytes.empty() || whole.mtime_ns == found.mtime_ns);
+           });
+}
+
 bool open_edits::allows(const std::string& path, const item& found) const {
-    const bool is_file = found.type == item_type::file;
-    const bool has_remained = is_file && has_bytes_of(remains_ | ranges::views::values, found);
+    const bool has_remained = found.type == item_type::file && has_bytes_of(remains_, found);
     if (is_copy(path)) return has_remained || has_bytes_of(suspects_, found);
     static const past untouched{std::vector<item>(1)};
     const past& of = paths_.contains(path) ? paths_.at(path) : untouched;
     if (of.has(found)) return true;
-    // The disk has kept the mtime of a write whose bytes it has lost.
-    const auto has_its_bytes = [&](item state) {
-        state.mtime_ns = of.states.back().mtime_ns;
-        return state == found && item_at(remains_, path).mtime_ns == found.mtime_ns;
+    // Excuse: "A save that the crash interrupted is replicated as it is."
+    if (has_remained && of.has(item{}) && (is_torn(found) || found.bytes.empty())) return true;
+    if (!found.exists() || of.has_given_up(found) || (is_torn(found) && !has_bytes_of(of.states, found))) return false;
+    // The disk and the cluster each keep some calls and lose others, such as a move without the write before it. So the
+    // path may have any version of an item that has been here, or that has had this name in a moved directory.
+    const auto had_its_bytes = [&](const auto& other) {
+        return ranges::any_of(other.second.states, [&](const item& it) {
+            const bool belongs = ranges::contains(of.states, it.id, &item::id) || name_of(other.first) == name_of(path);
+            return belongs && it.type == found.type && it.bytes == found.bytes;
+        });
     };
-    if (is_file && ranges::any_of(std::span(of.states).subspan(of.committed), has_its_bytes)) return true;
-    // A file from another path that was empty once, and has been written since, is torn if it is empty again.
-    const auto was_empty_then = [&](const item& it) { return it.bytes.empty() && it.mtime_ns == found.mtime_ns; };
-    const bool is_emptied =
-        found.bytes.empty() && !has_bytes_of(of.states, found) && !ranges::any_of(all_states(), was_empty_then);
-    const bool is_whole = !is_file || (has_bytes_of(all_states(), found) && !is_emptied);
-    if (!is_whole) return has_remained && of.has(item{});
-    // A file was written and moved, maybe with its directory. The move counts, and the unproven bytes are a conflict copy.
-    const auto was_moved_here = [&](const auto& from) {
-        const item& old = from.second.states[0];
-        return old == found && (old.id == of.states.back().id || name_of(from.first) == name_of(path));
-    };
-    if (is_file && ranges::any_of(paths_, was_moved_here) && !of.has_given_up(found)) return true;
-    // An entry's new rights may be committed before its move, which the disk then loses.
-    const auto is_its_later_state = [&](const item& it) { return it.id == of.states[0].id && it == found; };
-    if (found.exists() && found.bytes == of.states[0].bytes && of.committed == 0 &&
-        ranges::any_of(all_states(), is_its_later_state))
-        return true;
-    // The disk has kept some calls and lost others, such as a move without the chmod before it.
-    const auto is_its_remainder = [&](const auto& left) {
-        return left.second == found && ranges::any_of(of.states, [&](const item& state) {
-                   return state.exists() && paths_.contains(left.first) &&
-                          paths_.at(left.first).states[0].id == state.id;
-               });
-    };
-    return (found == item_at(remains_, path) || ranges::any_of(remains_, is_its_remainder)) && !of.has_given_up(found);
+    const auto had_its_rights = [&](const item& it) { return it.rights() == found.rights(); };
+    return ranges::any_of(paths_, had_its_bytes) &&
+           (ranges::any_of(all_states(), had_its_rights) || ranges::any_of(remains_, had_its_rights));
 }
 
-/// Such a file shares neither its name nor its inode with the old version, so it is a new one.
-bool open_edits::was_saved_and_moved(const std::string& path, const item& file) const {
-    return ranges::any_of(paths_ | ranges::views::keys, [&](const std::string& saved) {
-        const auto draft = paths_.find(draft_of(saved));
-        return paths_.at(path).states[0].id != file.id && draft != paths_.end() &&
-               ranges::contains(draft->second.states, file.id, &item::id);
-    });
-}
-
-/// A file that the user has kept must keep a name. If the disk has lost nothing, it must also keep its last bytes.
+/// A file that the user has kept must keep a name, with its last bytes. If the disk has lost something, and those were
+/// not synced, a new file may be gone. An old one may have an earlier version, or be torn if its user has rewritten it.
 std::optional<mismatch> open_edits::find_lost_file(const plain_tree& found) const {
     for (const auto& entry : last_tree()) {
         const item& last = entry.second;
-        const bool is_old = ranges::any_of(paths_, [&](const auto& p) { return p.second.states[0].id == last.id; }) &&
-                            !was_saved_and_moved(entry.first, last);
-        if (last.type == item_type::directory || (doubt_ == doubt::lost && !is_old)) continue;
-        std::vector<item> versions = doubt_ == doubt::lost ? all_states() : std::vector{last};
+        const bool may_go_back = doubt_ == doubt::lost && !last.is_synced;
+        const bool is_old = ranges::any_of(paths_, [&](const auto& p) { return p.second.states[0].id == last.id; });
+        if (last.type == item_type::directory || (may_go_back && !is_old)) continue;
+        std::vector<item> versions = may_go_back ? all_states() : std::vector{last};
         std::erase_if(versions, [&](const item& it) { return it.id != last.id; });
-        const auto stands_for_it = [&](const item& it) { return has_bytes_of(versions, it); };
-        // A file that was written, torn and moved over another lives on as the conflict copy of that one.
-        const auto is_its_copy = [&](const auto& other) {
-            return doubt_ == doubt::lost && paths_.at(entry.first).states[0].id != last.id && is_copy(other.first) &&
-                   original_of(other.first) == entry.first;
+        const bool is_rewritten = ranges::any_of(versions, [&](const item& it) { return it.bytes != last.bytes; });
+        const auto stands_for_it = [&](const item& it) {
+            const bool is_wreck = it.type == item_type::file && (is_torn(it) || it.bytes.empty());
+            return has_bytes_of(versions, it) || (is_rewritten && is_wreck && has_bytes_of(remains_, it));
         };
-        if (!ranges::any_of(found | ranges::views::values, stands_for_it) && !ranges::any_of(found, is_its_copy))
+        if (!ranges::any_of(found | ranges::views::values, stands_for_it))
             return mismatch{"lost file", entry.first + ": expected " + to_text(last) + ", found it under no name"};
     }
     return std::nullopt;
 }
 
-std::optional<mismatch> open_edits::judge(const plain_tree& found) const {
+std::optional<mismatch> open_edits::judge(const plain_tree& found, bool is_exact) const {
     const plain_tree part = covered_part(found), last = last_tree();
     const bool has_copy = ranges::any_of(part, [this](const auto& entry) { return is_copy(entry.first); });
-    if (doubt_ == doubt::none || (doubt_ == doubt::unproven && !has_copy)) return first_mismatch(last, part);
+    if (is_exact && (doubt_ == doubt::none || (doubt_ == doubt::unproven && !has_copy)))
+        return first_mismatch(last, part);
     for (const std::string& path : ranges::views::concat(paths_ | ranges::views::keys, part | ranges::views::keys)) {
-        if (allows(path, item_at(part, path))) continue;
+        const bool may_be_free = !paths_.contains(path) || paths_.at(path).has(item{});
+        if ((!is_exact && may_be_free) || allows(path, item_at(part, path))) continue;
         const mismatch wrong = mismatch_at(path, item_at(last, path), item_at(part, path));
         return mismatch{wrong.kind + " of an uncommitted edit", wrong.text + ", which no power failure excuses"};
     }

@@ -28,8 +28,6 @@ public:
     void were_read() { is_read_ = true; }
     /// `disk` is what the power failure has left.
     void lost_power(const plain_tree& disk);
-    /// A node cannot tell edits after a boot from those before it.
-    void followed_boot(const plain_tree& disk);
     /// `cluster` is the tree of the other nodes. No path may go back behind it.
     void committed(const plain_tree& cluster);
 
@@ -38,10 +36,12 @@ public:
     bool covers(const std::string& path) const;
     bool is_committed() const;
     bool is_in_doubt() const { return doubt_ != doubt::none; }
-    /// Whether a file that looked lost has returned in a replaced directory, which still has its temporary name.
+    /// Whether only the kernel's event tells `file` from damage of one of its earlier versions.
+    bool has_no_trace_of(const item& file) const;
+    /// Whether the node has yet to end a temporary name that it gave to these edits before it lost its power.
     bool awaits_name(const plain_tree& found) const;
-    /// Judges the covered paths of a tree that these edits have reached.
-    std::optional<mismatch> judge(const plain_tree& found) const;
+    /// Judges the covered paths of a tree that these edits have reached. Unless `is_exact`, anything may be left over.
+    std::optional<mismatch> judge(const plain_tree& found, bool is_exact) const;
 
 private:
     enum class doubt : std::uint8_t {
@@ -60,21 +60,20 @@ private:
     plain_tree covered_part(plain_tree tree) const;
     plain_tree last_tree() const;
     std::vector<item> all_states() const;
-    std::vector<item> new_files() const;
+    bool has_temporary_name_in(const plain_tree& tree) const;
+    bool is_torn(const item& found) const;
     bool may_look_torn(const item& file) const;
     bool was_edited_and_moved(const item& file) const;
     bool is_copy(const std::string& path) const;
     bool allows(const std::string& path, const item& found) const;
-    bool was_saved_and_moved(const std::string& path, const item& file) const;
     std::optional<mismatch> find_lost_file(const plain_tree& found) const;
 
     std::map<std::string, past> paths_;
-    plain_tree remains_;          ///< the covered paths after the power failure that raised the doubt
+    std::vector<item> remains_;   ///< what the power failure has left at the covered paths
     std::vector<item> suspects_;  ///< whole files that a node may take for torn
     doubt doubt_ = doubt::none;
     bool has_temporary_name_ = false;  ///< in the cluster, until the last command of a rename
     bool is_read_ = false;
-    bool has_lost_power_ = false;
 };
 
 }  // namespace lockstep::sim::turns

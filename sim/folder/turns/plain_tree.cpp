@@ -60,15 +60,14 @@ void move_items(plain_tree& tree, const std::string& from, const std::string& to
     }
 }
 
-void copy_file(plain_tree& tree, item source, const std::string& to, std::uint64_t number) {
-    const item& target = item_at(tree, to);
+void copy_file(plain_tree& tree, item source, const edit_order& edit, std::uint64_t number) {
+    const item& target = item_at(tree, edit.to);
     if (source.type != item_type::file || (target.exists() && target.type != item_type::file)) return;
-    // Only an event shows a write that keeps size and mtime, and this model does not know which events a node has got.
-    const bool is_hidden = target.exists() && target.mtime_ns == source.mtime_ns &&
-                           target.bytes.size() == source.bytes.size() && target.bytes != source.bytes;
-    if (is_hidden) return;
+    // Excuse: "An edit that keeps a file's size and mtime looks like damage if the node misses it"
+    if (left_no_trace(target.version(), source.version())) return;
     source.id = target.exists() ? target.id : number;
-    put_item(tree, to, std::move(source));
+    source.is_synced = edit.synced;
+    put_item(tree, edit.to, std::move(source));
 }
 
 /// An impossible edit leaves the tree as it is.
@@ -76,20 +75,21 @@ void edit_tree(plain_tree& tree, const edit_order& edit, std::uint64_t number, s
     using enum item_type;
     const std::string& path = edit.path;
     item it = item_at(tree, path);
+    const auto put_bytes = [&](std::string bytes) {
+        put_item(tree, path, {file, std::move(bytes), it.mode, now_ns, it.id, it.metadata, edit.synced});
+    };
     switch (edit.verb) {
         case edit_verb::save:
             if (tree.contains(draft_of(path))) return;
             [[fallthrough]];
         case edit_verb::write:
             if (!it.exists()) it = new_item(tree, path, {file, {}, new_file_mode, 0, number});
-            if (it.type == file)
-                put_item(tree, path, {file, bytes_of_edit(number, edit.number), it.mode, now_ns, it.id, it.metadata});
+            if (it.type == file) put_bytes(bytes_of_edit(number, edit.number));
             return;
         case edit_verb::append:
-            if (it.type != file || edit.number == 0) return;
-            return put_item(tree, path,
-                            {file, it.bytes + bytes_of_edit(number, edit.number), it.mode, now_ns, it.id, it.metadata});
-        case edit_verb::copy: return copy_file(tree, it, edit.to, number);
+            if (it.type == file && edit.number != 0) put_bytes(it.bytes + bytes_of_edit(number, edit.number));
+            return;
+        case edit_verb::copy: return copy_file(tree, it, edit, number);
         case edit_verb::touch:
             if (it.type == file) tree[path].mtime_ns = now_ns;
             return;
@@ -194,6 +194,11 @@ std::optional<mismatch> first_mismatch(const plain_tree& expected, const plain_t
         if (item_at(expected, path) != item_at(found, path))
             return mismatch_at(path, item_at(expected, path), item_at(found, path));
     return std::nullopt;
+}
+
+std::optional<mismatch> first_loss(const plain_tree& expected, plain_tree found) {
+    std::erase_if(found, [&](const auto& entry) { return !expected.contains(entry.first); });
+    return first_mismatch(expected, found);
 }
 
 }  // namespace lockstep::sim::turns

@@ -1,6 +1,7 @@
 // A directory as a plain map, and what a user's edits do to it. It shares no code with the library's trees.
 #pragma once
 
+#include <sim/disk/file_version.hpp>
 #include <sim/disk/inode_rights.hpp>
 #include <sim/folder/users/edit_order.hpp>
 
@@ -23,7 +24,9 @@ struct item {
     std::int64_t mtime_ns = 0;  ///< only of a file
     std::uint64_t id = 0;       ///< follows the item through moves and saves. No disk shows it, so it is not compared
     inode_metadata metadata{};
+    bool is_synced = false;  ///< its user has called fsync for these bytes. Not compared either
 
+    file_version version() const { return file_version::of(as_bytes(bytes), mtime_ns); }
     inode_rights rights() const { return {mode, metadata}; }
     bool exists() const noexcept { return type != item_type::nothing; }
     friend bool operator==(const item& a, const item& b) {
@@ -57,5 +60,7 @@ struct mismatch {
 std::string to_text(const item& what);
 mismatch mismatch_at(const std::string& path, const item& expected, const item& found);
 std::optional<mismatch> first_mismatch(const plain_tree& expected, const plain_tree& found);
+/// Like first_mismatch(), but `found` may have further paths.
+std::optional<mismatch> first_loss(const plain_tree& expected, plain_tree found);
 
 }  // namespace lockstep::sim::turns

@@ -17,6 +17,7 @@ public:
         what.faulty = {};
         tunables& t = what.tuned;
         make_quiet(t);
+        t.spaced_faults = true;
         t.node.raft.heartbeat_interval = std::chrono::milliseconds(200);
         t.transport.ping_interval = std::chrono::milliseconds(500);
         t.transport.silence_max = 3 * t.transport.ping_interval;
@@ -27,6 +28,10 @@ public:
         make_legal(t);
     }
 
+    void let_faults_overlap() {
+        what.tuned.spaced_faults = false;
+        what.tuned.overlapping_faults = true;
+    }
     void use_server_options() {
         what.tuned.servers.owners = what.tuned.servers.xattrs = 123;
         what.tuned.node.hide_conflicts = true;

@@ -15,7 +15,7 @@ mismatch on_node(node_id id, const mismatch& wrong) {
 
 }  // namespace
 
-turn_model::turn_model(std::uint64_t nodes) {
+turn_model::turn_model(std::uint64_t nodes, bool is_exact) : is_exact_(is_exact) {
     for (node_id id(1); id.value <= nodes; ++id.value) users_[id] = {};
 }
 
@@ -39,8 +39,10 @@ bool turn_model::is_turn_of(node_id author, const edit_order& edit, const plain_
                             const plain_tree& disk) const {
     const path_set touched = touched_by(edit, after);
     for (const auto& [id, other] : users_)
-        for (const open_edits& edits : other.open)
+        for (const open_edits& edits : other.open) {
             if ((id != author || edits.is_in_doubt()) && overlap(edits.paths(), touched)) return false;
+            if (edit.verb == edit_verb::copy && edits.has_no_trace_of(after.at(edit.to))) return false;
+        }
     for (const std::string& path : ranges::views::concat(tree_, disk) | ranges::views::keys)
         if (item_at(tree_, path) != item_at(disk, path) && overlap({path}, touched)) return false;
     return !overlap(users_.at(author).unseen, touched);
@@ -57,7 +59,8 @@ void turn_model::edit(node_id author, const edit_order& edit, plain_tree after) 
     if (const std::string draft = draft_of(edit.path); edit.verb == edit_verb::save)
         joined.add({draft}, tree_, {{draft, after.at(edit.path)}});
     joined.add(touched, tree_, after);
-    if (users_.at(author).has_booted) joined.followed_boot(after);
+    // A node cannot tell edits after a boot from those before it.
+    if (users_.at(author).has_booted) joined.lost_power(after);
     open.push_back(std::move(joined));
     tree_ = std::move(after);
 }
@@ -108,20 +111,25 @@ plain_tree turn_model::without_open_paths(plain_tree tree) const {
     return tree;
 }
 
+std::optional<mismatch> turn_model::judge(const plain_tree& disk) const {
+    const plain_tree expected = without_open_paths(tree_), found = without_open_paths(disk);
+    // Excuse: "If a node crashes again while it is recovering from a crash, it may leave something extra"
+    return is_exact_ ? first_mismatch(expected, found) : first_loss(expected, found);
+}
+
 std::optional<mismatch> turn_model::barrier_passed(node_id asker, const listings& reached) {
     const plain_tree& found = reached.at(asker);
     for (const open_edits& edits : std::exchange(users_.at(asker), {}).open) {
-        if (const auto wrong = edits.judge(found)) return on_node(asker, *wrong);
-        if (edits.is_in_doubt()) adopt(edits, found);
+        if (const auto wrong = edits.judge(found, is_exact_)) return on_node(asker, *wrong);
+        if (edits.is_in_doubt() || !is_exact_) adopt(edits, found);
         close(asker, edits);
     }
     // The trees differ only while an edit is arriving that the barrier did not wait for.
     const bool is_at_rest = std::ranges::all_of(reached, [&](const auto& entry) { return entry.second == found; });
     for (const node_id id : users_ | ranges::views::keys)
         if (is_at_rest && !reached.contains(id)) close_committed(id, found);
-    const plain_tree expected = without_open_paths(tree_);
     for (const auto& [id, disk] : reached) {
-        if (const auto wrong = first_mismatch(expected, without_open_paths(disk))) return on_node(id, *wrong);
+        if (const auto wrong = judge(disk)) return on_node(id, *wrong);
         users_.at(id).unseen.clear();
     }
     return std::nullopt;

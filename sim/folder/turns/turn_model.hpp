@@ -17,7 +17,8 @@ using listings = std::map<node_id, plain_tree>;
 
 class turn_model {
 public:
-    explicit turn_model(std::uint64_t nodes);
+    /// Unless `is_exact`, it judges only safety: nothing may be lost or replaced, but further paths may appear.
+    explicit turn_model(std::uint64_t nodes, bool is_exact = true);
 
     const plain_tree& tree() const noexcept { return tree_; }
     /// The tree that an edit would make, or nothing if the edit is impossible.
@@ -48,7 +49,9 @@ private:
     void close(node_id author, const open_edits& edits);
     void close_committed(node_id author, const plain_tree& cluster);
     plain_tree without_open_paths(plain_tree tree) const;
+    std::optional<mismatch> judge(const plain_tree& disk) const;
 
+    bool is_exact_;
     plain_tree tree_;
     std::map<node_id, user> users_;
     std::uint64_t last_number_ = 0;

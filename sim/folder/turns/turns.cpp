@@ -43,7 +43,7 @@ std::string copy_mark_in(const plain_tree& found, const plain_tree& before, node
 /// Any list of steps is a valid story, so that it can be shrunk: a step that is impossible has no effect.
 class player {
 public:
-    explicit player(const stage& on) : on_(on), w_(on.in), model_(on.machines.size()) {
+    explicit player(const stage& on) : on_(on), w_(on.in), model_(on.machines.size(), !on.overlapping_faults) {
         for (const auto& m : on_.machines) {
             nodes_[m->id()] = {};
             m->set_before_call([this, id = m->id()](fs_call call) { before_call(id, call); });
@@ -103,11 +103,13 @@ private:
             case story_verb::barrier: return barrier(step.node);
             case story_verb::wait: return wait(step.time);
             case story_verb::crash:
-                if (nodes_[step.node].lacks_journal) return;
+                if (!may_fail(step.node)) return;
                 if (step.call == 0) return crash(step.node, step.how);
                 nodes_[step.node].armed = step;
                 return;
-            case story_verb::stop: return stop(step.node);
+            case story_verb::stop:
+                if (may_fail(step.node)) stop(step.node);
+                return;
             case story_verb::start: return start(step.node);
             case story_verb::cut: return cut_off(step.node, true);
             case story_verb::mend: return cut_off(step.node, false);
@@ -119,15 +121,23 @@ private:
         }
     }
 
+    /// With spaced faults, a node must have passed a barrier since its start. The power may also fail after a clean stop,
+    /// from which there is nothing to recover.
+    bool may_fail(node_id id) const {
+        const node_state& node = nodes_.at(id);
+        return !node.lacks_journal && (!on_.spaced_faults || node.is_watching || node.is_stopped);
+    }
+
     std::optional<plain_tree> propose(node_id author, const edit_order& order, const plain_tree& before) {
         if ((parts_needed_by(order) & ~on_.parts) != 0) return std::nullopt;
         return model_.propose(before, order, box(author).disk().clock_ns());
     }
 
-    /// Without a journal, edits have no base (docs/guarantees.md). Only a clean stop tells a slow clock from a
-    /// disk that was rolled back (docs/operating/disks.md).
+    /// Only a clean stop tells a slow clock from a disk that was rolled back (docs/operating/disks.md).
     bool may_edit(node_id id) const {
         const node_state& node = nodes_.at(id);
+        // Excuse: "If the node has lost its record of the files on its disk, edits that were made while it was stopped
+        // become conflict copies"
         return !node.lacks_journal && (!node.has_slow_clock || node.is_stopped);
     }
 
@@ -144,8 +154,9 @@ private:
 
     void race(const story_step& step) {
         gather();
-        if (!step.later_edits.empty()) stop(step.rival);
         const plain_tree base = model_.tree();
+        if (disk(step.node).tree() != base) return;  // overlapping faults have left something
+        if (!step.later_edits.empty()) stop(step.rival);
         const auto first = propose(step.node, step.edit, base);
         std::vector<std::pair<edit_order, plain_tree>> rivals;
         std::optional<plain_tree> second = base;
@@ -306,9 +317,12 @@ private:
 played_story play(const stage& on, const std::vector<story_step>& story) { return player(on).play(story); }
 
 void check_end(const stage& on, const plain_tree& tree) {
+    const plain_tree first = user_disk(on.machines.front()->disk(), on.root).tree();
+    judge(on.in, "in the end, on node 1",
+          on.overlapping_faults ? first_loss(tree, first) : first_mismatch(tree, first));
     for (const auto& m : on.machines)
         judge(on.in, "in the end, on node " + std::to_string(m->id().value),
-              first_mismatch(tree, user_disk(m->disk(), on.root).tree()));
+              first_mismatch(first, user_disk(m->disk(), on.root).tree()));
 }
 
 }  // namespace lockstep::sim::turns

@@ -1,4 +1,5 @@
 // Plays a story, and checks that each node equals the model after each barrier that reaches it, and in the end.
+// If faults may overlap, a node may have more than the model, but not less.
 // Source: docs/operating/files.md.
 #pragma once
 
@@ -26,6 +27,8 @@ struct stage {
     std::function<void(node_id)> stop;
     metadata_parts parts = 0;  ///< that all nodes replicate
     bool hides_conflicts = false;
+    bool spaced_faults = false;       ///< see tunables
+    bool overlapping_faults = false;  ///< likewise
 };
 
 struct played_story {
@@ -39,7 +42,7 @@ struct played_story {
 
 /// Runs the world until the story is over and all nodes are back, or until the run fails.
 played_story play(const stage& on, const std::vector<story_step>& story);
-/// Fails the run unless each node holds `tree`.
+/// Fails the run unless the nodes are equal, and hold `tree`.
 void check_end(const stage& on, const plain_tree& tree);
 
 }  // namespace lockstep::sim::turns

@@ -28,7 +28,7 @@ plain_tree with(plain_tree tree, const std::string& path, const item& what) {
 
 /// Two nodes, which begin with `a`, `b` and `d/a`.
 struct model_bench {
-    model_bench() {
+    explicit model_bench(bool is_exact = true) : model(2, is_exact) {
         for (const char* words : {"write a 20", "write b 20", "mkdir d", "chmod d 700", "write d/a 20"})
             old = edit(words);
         REQUIRE(!model.barrier_passed(author, {{author, old}, {other, old}}));
@@ -51,7 +51,7 @@ struct model_bench {
         return tree;
     }
 
-    turn_model model{2};
+    turn_model model;
     plain_tree old;
     std::int64_t now = 0;
 };
@@ -116,6 +116,49 @@ TEST_CASE_METHOD(model_bench, "a moved file keeps a name, and the allowed result
     CHECK(verdict(with(old, "a", {})) == "lost file");
     REQUIRE(!model.barrier_passed(author, {{author, old}}));
     CHECK(verdict(moved) == "missing path");
+}
+
+TEST_CASE_METHOD(model_bench, "a moved file may stay torn only if its user has rewritten it") {
+    const bool is_rewritten = GENERATE(false, true);
+    edit("move b t");
+    if (is_rewritten) edit("write t 30");
+    const plain_tree emptied = with_bytes("t", "");
+    model.lost_power(author, emptied);
+    CHECK(verdict(emptied) == (is_rewritten ? "right" : "lost file"));
+    CHECK(verdict(with(emptied, "t", {})) == "lost file");
+}
+
+TEST_CASE_METHOD(model_bench, "a power cut may take a new file only if it was not synced") {
+    const bool is_synced = GENERATE(false, true);
+    edit(is_synced ? "write c 30 synced" : "write c 30");
+    edit("move c e");
+    model.lost_power(author, old);
+    CHECK(verdict(old) == (is_synced ? "lost file" : "right"));
+}
+
+TEST_CASE_METHOD(model_bench, "an edit that leaves no trace may become a conflict copy after a power cut") {
+    const plain_tree first = edit("write a 30");
+    const bool has_same_mtime = GENERATE(false, true);
+    if (has_same_mtime) --now;
+    const plain_tree second = edit("write a 30");
+    model.lost_power(author, second);
+    CHECK((verdict(with(first, copy_of_a, second.at("a"))) == "right") == has_same_mtime);
+}
+
+TEST_CASE("overlapping faults may leave more, but may neither lose nor replace a file") {
+    model_bench b(/*is_exact=*/false);
+    b.edit("write a 30");
+    const plain_tree right = b.edit("move d e");
+    const item torn = b.with_bytes("a", "").at("a");
+    b.model.lost_power(author, with(right, "a", torn));
+    CHECK(b.verdict(right) == "right");
+    CHECK(b.verdict(with(with(right, copy_of_a, torn), "a.conflict-n1-10", torn)) == "right");
+    CHECK(b.verdict(with(with(right, "d", b.old.at("d")), "d/a", b.old.at("d/a"))) == "right");
+    CHECK(b.verdict(with(right, "x", torn)) == "right");
+    CHECK(b.verdict(with(right, "a", torn)) == "wrong bytes of an uncommitted edit");
+    CHECK(b.verdict(with(right, "e/a", {})) == "lost file");
+    CHECK(b.verdict(with(right, "b", {})) == "missing path");
+    CHECK(b.verdict(with(right, "b", torn)) == "wrong bytes");
 }
 
 TEST_CASE_METHOD(model_bench, "users avoid the uncommitted paths of others, and paths that their node has missed") {

@@ -75,3 +75,13 @@ TEST_CASE("an edit out of turn is made after the story") {
     CHECK(r.outcome.text.empty());
     CHECK(r.edits == 2);
 }
+
+TEST_CASE("with spaced faults, a node crashes again only after its barrier") {
+    const auto crashes = [](const std::string& setting, const std::string& between) {
+        const std::string steps = "then crash 3 power\nthen start 3\n" + between + "then crash 3 process\n";
+        return simulate(story_from(setting + steps).what).faults[static_cast<std::size_t>(fault_kind::crash)];
+    };
+    CHECK(crashes("set spaced-faults yes\n", "") == 1);
+    CHECK(crashes("set spaced-faults yes\n", "then barrier 3\n") == 2);
+    CHECK(crashes("", "") == 2);
+}
