@@ -128,7 +128,7 @@ private:
             return false;
         }
         // Nobody needs a repair of a removed file. But a power failure may have hidden a write from the timestamps.
-        if (has_old_stamps && known.suspect && !known.unverified && !context_.committed.find(known.id)) {
+        if (has_old_stamps && known.suspect && !known.unverified && is_removed(known.id)) {
             tracker_.end_suspicion(known.id);
             return false;
         }
@@ -136,6 +136,9 @@ private:
         if (context_.node.thin) context_.node.thin->found_damage(known);
         return true;
     }
+
+    /// The committed tree also lacks a new file whose command is undecided.
+    bool is_removed(entry_id file) const { return !context_.committed.find(file) && !tracker_.has_edit(file); }
 
     /// The new name is proposed with the committed content, and is then repaired like any damaged file.
     bool admits_new_name(sync::finding& found, std::uint64_t generation) {
