@@ -164,7 +164,7 @@ public:
         if (what.tuned.arrive_within != duration::zero()) add_checker(arrivals_);
         if (what.tuned.arrive_in_order) add_checker(order_);
         if (what.tuned.arrive_in_order) add_checker(releases_);
-        if (what.tuned.single_copies) add_checker(conflicts_);
+        if (what.tuned.single_copies && !what.tuned.overlapping_faults) add_checker(conflicts_);
         add_onlooker(contents_);
         secrets_.may_lack_own_edits = [this](node_id id) { return may_have_old_files(id) || has_mounts(id); };
         add_checker(secrets_);

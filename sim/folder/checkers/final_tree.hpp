@@ -61,6 +61,7 @@ private:
     const state_losses& losses_;
     std::string root_;
     edit_history& history_;
+    const tunables& tuned_;
 };
 
 }  // namespace lockstep::sim
