@@ -231,7 +231,7 @@ private:
         if (!edits || (changes.offers & piece.part) != 0) {
             // The credit of a chmod must stay, since its mode may follow.
             const auto found = credits_.find(command_.path, aspect_of(piece), value);
-            if (found && found->at != known_paths::place{} && !claimed_.empty()) claim_along(aspect_of(piece), value);
+            if (found && found->at != known_paths::place{}) claim_along(aspect_of(piece), value);
             return !credits_.stores(piece.part) || may_be_merged(aspect_of(piece)) ||
                    credits_.had(subject_.is_own_copy ? known_paths::any_path : command_.path, piece, value);
         }
@@ -246,18 +246,18 @@ private:
     }
 
     bool claim(aspect what, std::uint64_t value, std::optional<std::uint64_t> of_content = {}) {
-        auto found = credits_.find(command_.path, what, value, of_content);
-        if (!found && subject_.is_own_copy && what != aspect::departure)
-            found = credits_.find(known_paths::any_path, what, value);
+        const auto found = credits_.find(command_.path, what, value, of_content);
         if (found) claimed_.push_back(*found);
-        if (found || !may_be_merged(what)) return found.has_value();
+        // Such a credit is not used up, since it may be that of another file with the same bytes.
+        if (found || (subject_.is_own_copy && credits_.find(known_paths::any_path, what, value))) return true;
+        if (!may_be_merged(what)) return false;
         // Another group makes the narrowed rights the real ones.
         return credits_.was_ever_set(command_.path, what) || credits_.was_ever_set(command_.path, aspect::owner);
     }
     /// For an aspect that the command carries along with a content, whether a user has changed it or not.
     void claim_along(aspect what, std::uint64_t value) {
         const auto found = credits_.find(command_.path, what, value);
-        if (found && found->inode == claimed_.front().inode && found->call <= first_call()) claimed_.push_back(*found);
+        if (found && found->call <= first_call() && found->inode == claimed_.front().inode) claimed_.push_back(*found);
     }
 
     /// A node with stand-ins merges its user's mode, owner and ACLs with the committed ones, so it sends values that its
