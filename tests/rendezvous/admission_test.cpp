@@ -51,6 +51,26 @@ TEST_CASE_METHOD(emptied_twice, "a newcomer waits while a member answers at its 
     CHECK(granted().waits_for == "node 4 to stop using c:1");
 }
 
+TEST_CASE_METHOD(emptied_twice,
+                 "a newcomer waits for a member that has moved to its address, and is not listed there") {
+    query.address = progress[node_id(2)].address = "d:1";
+    CHECK_FALSE(granted().next);
+    CHECK(granted().waits_for == "node 2 to stop using d:1");
+}
+
+TEST_CASE_METHOD(emptied_twice, "a member takes the listed address of another only if it has lived to see that list") {
+    const node_id one(1), two(2);
+    progress[one].address = "b:1";
+    progress[two].address = "a:1";
+    CHECK(next_move(present, progress).next.value_or(present).members == present.members);
+
+    progress[one].stored = progress[two].stored = true;
+    const raft::configuration swapped = next_move(present, progress).next.value();
+    CHECK(swapped.members.at(one).address == "b:1");
+    CHECK(swapped.members.at(two).address == "a:1");
+    CHECK(swapped.members.size() == present.members.size());
+}
+
 TEST_CASE_METHOD(emptied_twice, "a late request displaces no member that has joined since") {
     query.highest = old;
     CHECK_FALSE(granted().next);

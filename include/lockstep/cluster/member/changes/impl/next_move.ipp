@@ -64,9 +64,16 @@ private:
         return !lacks;
     }
 
+    /// A member that has just died still counts as answering, and a newcomer may have got its new address meanwhile.
+    /// So it takes an address that another member is listed at only if it has stored that configuration.
+    bool may_take_address(const member_progress& p) const {
+        const auto is_there = [&](const auto& member) { return member.second.address == p.address; };
+        return !p.address.empty() && (p.stored || std::ranges::none_of(present_.members, is_there));
+    }
+
     void update_records() {
         for (auto& [node, member] : next_.members) {
-            if (!of(node).address.empty()) member.address = of(node).address;
+            if (may_take_address(of(node))) member.address = of(node).address;
             if (member.joining && of(node).report.in_sync) member.joining = false;
             // The goal ends with the promotion. Otherwise a later loss of the disk would change the voters unasked.
             if (member.goal == raft::member_goal::voter && present_.is_voter(node, of(node).disk))

@@ -20,7 +20,10 @@ inline succession succession_for(const raft::configuration& present, const chang
                                  const progress_map& progress) {
     succession out{present};
     for (auto& [node, member] : out.cleared.members) {
-        if (member.address != request.address || member.kind != member_kind::data) continue;
+        if (member.kind != member_kind::data) continue;
+        // A member that has just moved is not listed at its new address yet. It will be before it counts as silent.
+        const bool has_moved_there = progress.contains(node) && progress.at(node).address == request.address;
+        if (member.address != request.address && !has_moved_there) continue;
         // A request can outlive the volume of its sender. It must not displace the node on the next volume.
         if (node > request.replaces) out.refusal = node_text(node) + " has taken " + request.address + " meanwhile";
         if (progress.contains(node) && progress.at(node).answers)
