@@ -28,6 +28,12 @@ struct damaged_log : shared_log_fixture<wal_fixture> {
         group(id).append({entries.back().term, no_node, entries}, [](const storage_error&) {});
         disk.loop().run_until_idle();
     }
+    storage_error open(std::uint64_t id) {
+        storage_error answer{errc::halted, {}};
+        group(id).open([&](const recovered_log&, const storage_error& error) { answer = error; });
+        disk.loop().run_until_idle();
+        return answer;
+    }
     void clean() {
         for (int i = 0; i < 60; ++i) REQUIRE_FALSE(replace(9, std::string(4000, 'x')).code);
         disk.loop().run_until_idle();
@@ -103,12 +109,24 @@ TEST_CASE_METHOD(damaged_log, "damage in a running log stops only the group that
     clean();
     CHECK(host->lost == ids{1});
     CHECK(append(1, "refused").code == errc::corrupt);
-    group(1).open([](const recovered_log&, const storage_error&) {});
+    CHECK(host->shared.may_be_cut(group_id(1)));
+    host->shared.begin_run(group_id(1));
+    CHECK_FALSE(open(1).code);
     CHECK_FALSE(append(1, "again").code);
     CHECK(kept_file().find("qrecious") != std::string::npos);
     CHECK(lost_at_restart().empty());
     CHECK(read(1).records == one_record(1, "again").records);
     CHECK(read(2).records == one_record(1, "sound").records);
+}
+
+TEST_CASE_METHOD(damaged_log, "a member cannot open a log that was cut after its start had begun") {
+    append(1, "precious");
+    append(2, "sound");
+    spoil("precious");
+    host->shared.begin_run(group_id(1));
+    clean();
+    CHECK(open(1).code == errc::corrupt);
+    CHECK_FALSE(open(2).code);
 }
 
 TEST_CASE_METHOD(damaged_log, "a segment that a start finds damaged is kept unchanged") {

@@ -76,6 +76,12 @@ public:
     void set_stamp(group_id group, std::uint64_t stamp) { heads_.set_stamp(group, stamp); }
     std::uint64_t stamp_of(group_id group) const { return heads_.of(group).stamp; }
 
+    /// Lets a group use its log again after a repair. Call it before reading the judge's decisions about the group,
+    /// so that a repair which comes too late for that reading stops the new run as well.
+    void begin_run(group_id group) { repairs_.forget(group); }
+    /// Whether the judge is deciding about the group, or has had its log cut since begin_run().
+    bool may_be_cut(group_id group) const { return repairs_.may_be_cut(group); }
+
     /// Makes the log of the group blank. Precondition: the group has no open group_log.
     void erase(group_id group, handler durable) {
         if (refusal_.code) return refuse(refusal_, std::move(durable));
@@ -97,11 +103,13 @@ public:
 
     // --- for group_log: the calls of `log_storage`, with their preconditions ---
 
-    /// Calls `done` when all earlier writes are durable.
+    /// Calls `done` when all earlier writes are durable. Fails if the log has been cut since begin_run().
     void open_group(group_id group, handler done) {
         if (refusal_.code) return refuse(refusal_, std::move(done));
-        repairs_.forget(group);
-        enqueue({}, std::move(done));
+        enqueue({}, [this, group, tell = std::move(done)](const storage_error& error) {
+            const storage_error* const cut = repairs_.refusal_of(group);
+            tell(error.code || cut == nullptr ? error : *cut);
+        });
     }
 
     /// The durable state of the group's log.
@@ -199,7 +207,7 @@ private:
                     enqueue(repairs_.mend(victim, damage.slots, damage.why));
             then();
         };
-        judge_(damage.why.detail, repairs_.victims_of(damage.slots), alive_.guard(std::move(mend)));
+        judge_(damage.why.detail, repairs_.begin(damage.slots), alive_.guard(std::move(mend)));
     }
 
     void enqueue(byte_buffer record) {

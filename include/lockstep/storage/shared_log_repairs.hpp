@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace lockstep::storage::detail {
@@ -17,8 +18,8 @@ class shared_log_repairs {
 public:
     shared_log_repairs(const shared_log_index& index, shared_log_heads& heads) : index_(index), heads_(heads) {}
 
-    /// The groups that have live records in these slots.
-    std::vector<group_damage> victims_of(slot_range damaged) const {
+    /// Returns the groups that have live records in these slots. Call mend() for each, once it is judged.
+    std::vector<group_damage> begin(slot_range damaged) {
         std::vector<group_damage> all;
         for (const auto& [group, log] : index_.groups()) {
             const auto lost = entries_in(damaged, group);
@@ -26,12 +27,14 @@ public:
             log_position end;
             if (!lost->is_empty()) end = {lost->last, heads_.term_at(group, lost->last)};
             all.push_back({group, end});
+            awaited_.insert(group);
         }
         return all;
     }
 
     /// Returns the record that ends the life of the victim's damaged ones. Empty if they have died meanwhile.
     byte_buffer mend(const group_damage& victim, slot_range damaged, const storage_error& why) {
+        awaited_.extract(victim.group);
         const auto lost = entries_in(damaged, victim.group);
         if (!lost) return {};
         group_head head = heads_.of(victim.group);
@@ -56,6 +59,7 @@ public:
         const fence& raised = found->second;
         return raised.stops_all || (read_from && *read_from <= raised.base) ? &raised.why : nullptr;
     }
+    bool may_be_cut(group_id group) const { return awaited_.contains(group) || refusal_of(group) != nullptr; }
     void forget(group_id group) { fences_.erase(group); }
 
 private:
@@ -78,6 +82,7 @@ private:
     const shared_log_index& index_;
     shared_log_heads& heads_;
     std::map<group_id, fence> fences_;
+    std::multiset<group_id> awaited_;  ///< the victims that are being judged
 };
 
 }  // namespace lockstep::storage::detail

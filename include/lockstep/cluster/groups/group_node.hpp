@@ -128,6 +128,7 @@ private:
         if (host_.system.free_descriptors() < needed)
             return end_start({errc::too_many_open_files,
                               "too few file descriptors are left for another group: raise the limit (ulimit -n)"});
+        host_.log.begin_run(rt_.group());
         const bool is_logged = host_.log.holds(rt_.group());
         const std::uint64_t stamp = is_logged ? host_.log.stamp_of(rt_.group()) : rt_.random();
         auto job = [&fs = fs_, path = directory(), stamp, is_logged, may_be_new = may_be_new_,
@@ -152,11 +153,12 @@ private:
     }
 
     void clear_doubts() {
-        auto job = [&fs = fs_, path = directory()] {
-            const error_code error = clear_log_doubts(fs, path).error();
-            return error ? start_result{error, path + ": " + error.message()} : start_result{};
+        auto cleared = [this](error_code error) {
+            rt_.post([this, error] {
+                end_start(error ? start_result{error, directory() + ": " + error.message()} : start_result{});
+            });
         };
-        offload(rt_, lane::files, std::move(job), [this](start_result outcome) { end_start(std::move(outcome)); });
+        host_.clear_doubts(rt_.group(), alive_.guard(std::move(cleared)));
     }
 
     void end_start(start_result outcome) {

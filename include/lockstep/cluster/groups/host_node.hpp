@@ -52,7 +52,11 @@ public:
           storage_(rt, fs, log_path_),
           keeper_(rt, fs, log_, storage_,
                   {options_.directory, tuning.summary_interval, tuning.log.slack_bytes, tuning.reused_log_bytes}),
-          parts_{options_, rt, system, links_, log_} {}
+          parts_{options_, rt, system, links_, log_} {
+        parts_.clear_doubts = [this](group_id group, unique_function<void(error_code)> done) {
+            keeper_.clear_doubts(group, std::move(done));
+        };
+    }
     host_node(const host_node&) = delete;
     host_node& operator=(const host_node&) = delete;
     ~host_node() { stop(); }
@@ -93,6 +97,7 @@ public:
         return {errc::would_block, "groups_max: this host runs " + std::to_string(options_.groups_max) + " groups"};
     }
     parts_type& parts() noexcept { return parts_; }
+    typename P::log_storage& inner_log() noexcept { return storage_; }
     std::uint64_t log_bytes() const { return any_log_.bytes(); }
     transport_counters traffic() const { return transport_.counters(); }
 

@@ -21,7 +21,7 @@ result<> doubt_log(FileSystem& fs, const std::string& path, std::string_view nam
     auto state = fs.open_directory(path);
     if (!state) return state.error() == errc::not_found ? result<>() : state.error();
     auto file = fs.open_file(*state, name, open_mode::create_or_open, 0600);
-    if (!file) return file.error();
+    if (!file) return file.error() == errc::not_found ? result<>() : file.error();  // it was just erased
     LOCKSTEP_TRY(fs.sync_file(*file));
     return fs.sync_directory(*state);
 }

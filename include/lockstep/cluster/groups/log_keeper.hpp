@@ -46,6 +46,15 @@ public:
                 });
     }
 
+    /// Removes the marks of a member that has given up its vote, unless a newer repair needs them. The job shares its
+    /// lane with those that write marks, so it cannot remove one of a later repair.
+    void clear_doubts(group_id group, unique_function<void(error_code)> done) {
+        auto job = [&fs = fs_, path = group_path(options_.directory, group), are_needed = log_.may_be_cut(group)] {
+            return are_needed ? error_code() : clear_log_doubts(fs, path).error();
+        };
+        on_disk(std::move(job), std::move(done));
+    }
+
     void stop() {
         alive_.end();
         log_.close();

@@ -27,6 +27,8 @@ struct shared_parts {
     host_system& system;
     links_type& links;
     log_type& log;
+    /// As log_keeper::clear_doubts().
+    unique_function<void(group_id, unique_function<void(error_code)>)> clear_doubts{};
     turnstile starts{options.starts_max};
     turnstile catch_ups{options.catch_ups_max};
     std::set<group_id> running{};  ///< the groups that have a group_runtime
