@@ -3,6 +3,7 @@
 
 #include <sim/core/tunables.hpp>
 #include <sim/faults/fault.hpp>
+#include <sim/groups/damage_finder.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -54,6 +55,23 @@ inline fault draw_crash_after(random_generator& random, const fault& cause, node
     return f;
 }
 
+/// Damage at a random place is mostly found by the next start, or never. This damage waits until the host reads the
+/// record.
+inline void add_damage_for_readers(const world& w, node_id host, duration from, duration end,
+                                   std::vector<fault>& faults) {
+    using enum damage_finder;
+    constexpr damage_finder readers[] = {cleaner, cleaner, cleaner, running_member, running_member, starting_member};
+    random_generator random = w.fork("damage for readers");
+    for (duration at = from + draw(random, {}, end / 8); at < end; at += draw(random, {}, end / 8)) {
+        const damage_finder reader = readers[random.below(std::size(readers))];
+        fault& f = faults.emplace_back();
+        f.at = at;
+        f.kind = fault_kind::damage_host;
+        f.who.ids = {host};
+        f.by = damage_for(reader, random.below(1000));
+    }
+}
+
 }  // namespace detail
 
 /// Returns faults before `end`, in any order.
@@ -82,7 +100,7 @@ inline std::vector<fault> draw_group_faults(const world& w, std::uint64_t hosts,
 }
 
 /// In two thirds of the runs, members stop or throw in the middle of their work. In some, hosts drop each other from
-/// their lists.
+/// their lists. In most, hosts crash soon after a member has replaced entries.
 inline void add_group_interruptions(const world& w, std::uint64_t hosts, duration end, std::vector<fault>& faults) {
     using enum cue_moment;
     using std::chrono::milliseconds;
@@ -103,9 +121,18 @@ inline void add_group_interruptions(const world& w, std::uint64_t hosts, duratio
         fault& f = add(fault_kind::unlist_host, milliseconds(500));
         f.by = static_cast<std::int64_t>(random.between(1, hosts));
     }
+    // Only a recovery must tell replaced entries from current ones, and later writes soon hide the difference.
+    for (std::uint64_t left = random.between(0, 4); left > 0; --left) {
+        fault& f = add(fault_kind::crash, milliseconds(100));
+        f.when = cue_named(cue_verb::reaches, "tail_truncated");
+        f.how = crash_kind::process;
+        f.at_sync = true;
+        f.call = random.between(1, 3);
+    }
 }
 
 /// Half of the runs lose or damage stored data, mostly on one host. Three quarters of the others fill a disk.
+/// Where it cannot hide those faults, a running host also finds damage again and again.
 inline void add_host_faults(const world& w, std::uint64_t hosts, duration end, std::vector<fault>& faults) {
     using enum fault_kind;
     constexpr fault_kind kinds[] = {wipe_host,   restore_host, restore_host, copy_host,
@@ -121,12 +148,14 @@ inline void add_host_faults(const world& w, std::uint64_t hosts, duration end, s
         const fault_grammar& grammar = fault_grammars[static_cast<std::size_t>(kind)];
         const auto most = static_cast<std::uint64_t>(std::min(grammar.high, by_max));
         f.by = static_cast<std::int64_t>(random.between(static_cast<std::uint64_t>(grammar.low), most));
+        if (kind == damage_host && waits_for_reader(static_cast<std::uint64_t>(f.by))) f.by += 2;
         if (grammar.lasts) f.lasts = duration(1) + draw(random, end / 32, end / 4);
         faults.push_back(f);
         f.at += f.lasts;
         if (kind == damage_host || random.one_in(3)) faults.push_back(detail::draw_crash_after(random, f, host));
     };
-    if (random.one_in(2)) {
+    const bool loses_data = random.one_in(2);
+    if (loses_data) {
         for (std::uint64_t left = random.between(1, 3); left > 0; --left) {
             add(kinds[random.below(std::size(kinds))]);
             if (random.one_in(4)) host = node_id(random.between(1, hosts));
@@ -134,7 +163,11 @@ inline void add_host_faults(const world& w, std::uint64_t hosts, duration end, s
     } else if (!random.one_in(4)) {
         std::erase_if(faults, [](const fault& f) { return f.kind == full; });  // it would excuse the host
         add(fill_host);
+        host = node_id(host.value % hosts + 1);  // a damaged segment is kept, and so frees no room
     }
+    // A damaged summary beside a damaged record would cost more groups their votes.
+    if (!std::ranges::contains(faults, damage_host, &fault::kind))
+        detail::add_damage_for_readers(w, host, end * (loses_data ? 5 : 2) / 8, end, faults);
     std::erase_if(faults, [end](const fault& f) { return f.at >= end; });
 }
 

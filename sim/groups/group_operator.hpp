@@ -97,6 +97,7 @@ private:
         const group_place place{p.id(), group};
         planner_.advance(group);
         const planned_group& plan = planner_.of(group);
+        if (plan.seats.contains(p.id())) look_at_damage(p, group);
         if (p.is_stopping || !suffers(place, fault_kind::stall_group)) p.workers.resume(group);
         else if (site_.serving(place)) p.workers.stall(group);
 
@@ -111,6 +112,13 @@ private:
         } else if (should_run && world_.now() >= plan.seats.at(p.id()).starts_at && !p.host.refusal_of(group).code) {
             start(p, group);
         }
+    }
+
+    void look_at_damage(host_program& p, group_id group) {
+        const planned_group& plan = planner_.of(group);
+        record_damage& damage = p.watch.of(group).bytes.damage();
+        if (damage.exists()) damage.look(p.host.parts().log.describe(group));
+        if (!damage.exists()) plan.watch->damage_ended(plan.member_on(p.id()));
     }
 
     cluster_options options_of(group_place place) const {
@@ -134,6 +142,7 @@ private:
                 .first->second;
         watch.ballast_until = time_point(what_.tuned.hosts.ballast);
         watch.stored().erasure.member_starts();
+        watch.stored().bytes.damage().start_begins();
         cluster_options options = options_of(place);
         const bool omits_founders = !options.may_found && omissions_.one_in(4);
         if (omits_founders) options.founders.clear();
@@ -147,6 +156,7 @@ private:
             if (r.code == errc::wrong_cluster && omits_founders) return end(p, m);
             if (r.code)
                 return hear(p, m, {report::level::fatal, "does not start: " + r.text + ": " + r.code.message()});
+            m.watch.stored().bytes.damage().start_succeeded();
             if (m.is == phase::starting) m.is = phase::running;
             if (!plan.seats.contains(p.id())) return;
             plan.seats.at(p.id()).may_found = false;

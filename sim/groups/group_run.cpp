@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,15 +50,28 @@ private:
             p.watch.group_at_work = group;
             cues().job_begins(p.id(), l);
         };
-        p.observer.tell = [this, &p](const report& r) { hear(p, r); };
+        p.observer.tell = [this, &p](const report& r) {
+            if (p.system.who->alive && r.text.contains(" is damaged (")) p.watch.damage_noticed();
+            hear(p, r);
+        };
         p.host.start([this, &p](const start_result& r) {
             p.watch.room().start_ended(r.code);
             if (r.code) return hear(p, {report::level::fatal, "does not start: " + r.text + ": " + r.code.message()});
             hosts_.started(p, !p.watch.has_started());
             p.watch.host_started(p.host.parts().log);
+            p.host.inner_log().before_read = std::bind_front(&host_cluster::before_read, this, std::ref(p));
             list_groups(p);
         });
         return program;
+    }
+
+    void before_read(host_program& p, log_index from, log_index to) {
+        if (!p.system.who->alive) return;
+        const std::optional<group_id> group = p.watch.group_that_reads;
+        const damage_finder reader = !group                            ? damage_finder::cleaner
+                                     : site_.serving({p.id(), *group}) ? damage_finder::running_member
+                                                                       : damage_finder::starting_member;
+        host_faults_.before_read(p.watch, reader, from, to);
     }
 
     void list_groups(host_program& p) {

@@ -97,6 +97,7 @@ public:
         members_[id].has_other_log = true;
     }
     void damaged(node_id id) { votes_.damaged(id); }
+    void damage_ended(node_id id) { votes_.damage_ended(id); }
 
     void after_event(world& w) override {
         tell([&](observations&) { in_force_.after_event(w); });

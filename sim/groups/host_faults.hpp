@@ -4,6 +4,7 @@
 
 #include <sim/disk/directory_copy.hpp>
 #include <sim/faults/fault_plan.hpp>
+#include <sim/groups/damage_finder.hpp>
 #include <sim/groups/group_planner.hpp>
 #include <sim/groups/host_watch.hpp>
 #include <sim/groups/stored_records.hpp>
@@ -15,6 +16,7 @@
 #include <limits>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sim {
 
@@ -34,6 +36,20 @@ public:
             default: return;
         }
     }
+    /// Call before a running host reads these slots of its log. A waiting fault hits one of their needed records.
+    void before_read(host_watch& host, damage_finder reader, log_index from, log_index to) {
+        const auto waiting = std::ranges::find_if(
+            waiting_, [&](const waiting_damage& d) { return d.host == host.id() && awaited_reader(d.pick) == reader; });
+        if (waiting == waiting_.end() || world_.now() >= faults_.end() || !planner_.can_spare(host.id())) return;
+        if (restores_ != 0) return;  // damage would hold them up for good
+        auto records = stored_records(host.box().disk());
+        std::erase_if(records, [&](const stored_record& r) { return !r.is_needed || r.slot < from || r.slot > to; });
+        if (records.empty()) return;
+        random_generator random(mix64(waiting->pick));
+        waiting_.erase(waiting);
+        flip_bit(host, records[random.below(records.size())], random);
+    }
+
     /// The faults that have taken effect.
     const fault_counts& counts() const noexcept { return counts_; }
 
@@ -50,6 +66,11 @@ private:
         copied_thing files{};
         saved_members members{};
         std::uint64_t replacements = 0;  ///< of the log, before this backup
+    };
+
+    struct waiting_damage {
+        node_id host;
+        std::uint64_t pick = 0;
     };
 
     static std::string path_of(bool is_only_log) {
@@ -97,6 +118,7 @@ private:
     }
 
     void back_up(host_watch& host, bool is_only_log, duration age) {
+        ++restores_;
         while_down(
             host, [this, &host] { return planner_.is_sound(host.id()); },
             [=, this, &host] {
@@ -109,6 +131,7 @@ private:
         const auto is_due = [this, &host] { return host.room().is(room::roomy) && planner_.can_spare(host.id()); };
         while_down(host, is_due, [=, this, &host] {
             count(kind);
+            if (kind == fault_kind::restore_host) --restores_;
             replace_files(host.box(), path_of(from.is_only_log), from.files);
             // The directories of the groups do not descend from a log that was saved before another restore.
             const bool fits = !from.is_only_log || from.replacements == host.replacements();
@@ -132,9 +155,10 @@ private:
 
     // --- damage ------------------------------------------------------------------------------------------------------
 
-    /// An even `pick` hits a record that nobody needs, and an odd one a needed record. Every second odd one hits the
-    /// newest record of a group, and restarts the host before the group writes another.
+    /// Unless it waits for a reader, an even `pick` hits a record that nobody needs, and an odd one a needed record.
+    /// Every second odd one hits the newest record of a group, and restarts the host before the group writes another.
     void damage(host_watch& host, std::uint64_t pick) {
+        if (waits_for_reader(pick)) return waiting_.push_back({host.id(), pick});
         const bool hits_needed = pick % 2 == 1;
         const bool hits_newest = pick % 4 == 3;
         auto records = stored_records(host.box().disk());
@@ -143,15 +167,17 @@ private:
             return later(look_every, [this, &host, pick] { damage(host, pick); });
         random_generator random(mix64(pick));
         const stored_record& drawn = records[random.below(records.size())];
-        const stored_record& hit = hits_newest ? newest_record(records, drawn.group) : drawn;
+        flip_bit(host, hits_newest ? newest_record(records, drawn.group) : drawn, random);
+        if (hits_newest && host.box().running()) host.box().crash_loop(1, duration(1), crash_kind::process);
+    }
+    void flip_bit(host_watch& host, const stored_record& hit, random_generator& random) {
         const std::uint64_t offset = hit.offset + random.below(hit.bytes);
         hit.file->altered[offset] = std::byte{1} << random.below(8);
         count(fault_kind::damage_host);
         host.log_damaged();
-        if (!hits_needed) return;
-        host.of(hit.group).bytes.damaged();
+        if (!hit.is_needed) return;
+        host.of(hit.group).bytes.damage().add(hit.head.last + 1 - hit.entries, hit.head.last, world_.now());
         planner_.damaged({host.id(), hit.group});
-        if (hits_newest && host.box().running()) host.box().crash_loop(1, duration(1), crash_kind::process);
     }
 
     // --- a full disk -------------------------------------------------------------------------------------------------
@@ -180,6 +206,8 @@ private:
     fault_plan& faults_;
     group_planner& planner_;
     fault_counts counts_{};
+    std::vector<waiting_damage> waiting_;
+    std::uint64_t restores_ = 0;  ///< begun, and not carried out yet
 };
 
 }  // namespace lockstep::sim

@@ -36,6 +36,14 @@ class record_log : public sim_wal {
 public:
     using sim_wal::sim_wal;
 
+    /// Gets the first and the last slot of each read.
+    std::function<void(log_index, log_index)> before_read;
+
+    void read(log_index from, log_index to, std::size_t bytes_max, records_handler done) {
+        if (before_read) before_read(from, to);
+        sim_wal::read(from, to, bytes_max, std::move(done));
+    }
+
     void append(log_batch batch, appended_handler done) {
         for (const log_record& stored : batch.records) {
             if (storage::detail::is_summary(stored)) continue;

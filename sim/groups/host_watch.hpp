@@ -10,12 +10,14 @@
 
 #include <lockstep/cluster/groups/host_directory.hpp>
 #include <lockstep/cluster/groups/shared_parts.hpp>
+#include <lockstep/storage/wal_format.hpp>
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace lockstep::sim {
@@ -48,7 +50,13 @@ public:
         machine_.disk().set_capacity(machine_.options().disk.capacity_bytes);
         room_.enter(full_hosts::phase::roomy);
     }
-    void log_damaged() noexcept { damaged_at_ = world_.now(); }
+    void log_damaged() {
+        damaged_at_ = world_.now();
+        last_hit_segment_ = std::max(last_hit_segment_, newest_segment(""));
+    }
+    void damage_noticed() {
+        for (auto& [group, checkers] : groups_) checkers.bytes.damage().noticed();
+    }
     void log_replaced() {
         has_started_ = false;
         ++replacements_;
@@ -87,10 +95,11 @@ public:
 
     /// Also checks the groups that will not start.
     void host_started(const log_type& log) {
+        if (!has_started_ && replacements_ != 0) last_hit_segment_ = std::max(newest_segment(""), newest_damaged());
         has_started_ = true;
-        if (keeps_damaged_segment())
-            lone_failures::found_damage(world_, id(), damaged_at_ != time_point{} || replacements_ != 0);
+        if (newest_damaged() != 0) lone_failures::found_damage(world_, id(), newest_damaged() <= last_hit_segment_);
         for (auto& [group, checkers] : groups_) {
+            checkers.bytes.damage().recovered(process_began_at_);
             const group_remains left = remains_of(group, log);
             checkers.erasure.check(left);
             if (!checkers.erasure.is_whole(left)) continue;
@@ -120,12 +129,20 @@ public:
 
     /// The last one whose code has run. A fault with a cue can aim at it.
     group_id group_at_work = first_group;
+    /// Set while a member's call reads the log.
+    std::optional<group_id> group_that_reads;
 
 private:
-    bool keeps_damaged_segment() const {
-        const inode_ptr log = machine_.disk().find(lockstep::detail::host_log_path(host_path) + "/wal");
-        return log && std::ranges::any_of(log->entries, [](const auto& e) { return e.first.starts_with("damaged-"); });
+    /// The highest number of a segment whose name has this prefix, or 0.
+    std::uint64_t newest_segment(std::string_view prefix) const {
+        std::uint64_t newest = 0;
+        if (const inode_ptr log = machine_.disk().find(lockstep::detail::host_log_path(host_path) + "/wal"))
+            for (const auto& [name, file] : log->entries)
+                if (name.starts_with(prefix))
+                    newest = std::max(newest, storage::wal_format::sequence_of(name.substr(prefix.size())).value_or(0));
+        return newest;
     }
+    std::uint64_t newest_damaged() const { return newest_segment("damaged-"); }
 
     group_remains remains_of(group_id group, const log_type& log) const {
         const auto exists = [&](const std::string& prefix) {
@@ -145,6 +162,7 @@ private:
     time_point damaged_at_{};
     bool has_started_ = false;
     std::uint64_t replacements_ = 0;
+    std::uint64_t last_hit_segment_ = 0;  ///< no fault has touched a later one
     std::map<group_id, group_checkers> groups_;
 };
 

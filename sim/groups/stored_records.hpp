@@ -24,13 +24,14 @@ struct stored_record {
     group_id group{};
     storage::detail::log_slot serial{};
     storage::detail::group_head head{};
-    bool has_entries = false;
+    std::uint32_t entries = 0;
+    log_index slot{};
     bool is_needed = false;
 
     /// An erasure has no stamp.
     bool outdates(const stored_record& old) const noexcept {
         if (group != old.group || serial <= old.serial) return false;
-        return !old.has_entries || head.stamp != old.head.stamp || head.base.index >= old.head.last;
+        return old.entries == 0 || head.stamp != old.head.stamp || head.base.index >= old.head.last;
     }
 };
 
@@ -55,7 +56,7 @@ inline void add_records(std::vector<stored_record>& records, const kept_place& s
                                     shared_bytes::copy_of(inner->data)};
             const auto r = storage::detail::decode_group_record(stored);
             if (inner->kind == 0 && r)
-                records.push_back({segment.file, at, size, r->group, r->serial, r->head, r->count != 0, true});
+                records.push_back({segment.file, at, size, r->group, r->serial, r->head, r->count, inner->index, true});
             else if (!format::read_base(*inner))  // without its base, the removed segments count as lost
                 records.push_back({segment.file, at, size});
             at += size;

@@ -129,7 +129,7 @@ class watched_log : public observed_log<storage::group_log<watched_runtime>> {
 
 public:
     watched_log(watched_runtime& rt, sim_file_system& fs, const std::string& directory)
-        : observed_log(rt, fs, directory), watch_(rt.watch()) {}
+        : observed_log(rt, fs, directory), runtime_(rt), watch_(rt.watch()) {}
 
     /// Reads the whole log first, so that the checker sees all recovered bytes.
     void open(opened_handler done) {
@@ -144,7 +144,7 @@ public:
 
     void append(log_batch batch, unique_function<void(storage_error)> done) {
         watch_.host.space().appended(watch_.place.group, batch);
-        observed_log::append(std::move(batch), [this, tell = std::move(done)](const storage_error& error) {
+        observed_log::append(std::move(batch), [this, tell = checked(std::move(done))](const storage_error& error) {
             if (!error.code) watch_.stored().erasure.write_acknowledged();
             watch_.pass(throw_site::log_callback);
             tell(error);
@@ -152,7 +152,7 @@ public:
     }
     void reset(log_position at, term current, node_id voted_for, unique_function<void(storage_error)> done) {
         watch_.host.space().set_base(watch_.place.group, at.index);
-        observed_log::reset(at, current, voted_for, std::move(done));
+        observed_log::reset(at, current, voted_for, checked(std::move(done)));
     }
     void drop_prefix(log_position to) {
         watch_.host.space().set_base(watch_.place.group, to.index);
@@ -166,10 +166,26 @@ public:
             watch_.stored().bytes.was_read(from, records, error);
             tell(std::move(records), error);
         };
+        watch_.host.group_that_reads = watch_.place.group;
         observed_log::read(from, to, bytes_max, std::move(check));
+        watch_.host.group_that_reads.reset();
     }
 
 private:
+    /// Wraps the handler of a write that begins now. The write must fail if the log has been cut.
+    unique_function<void(storage_error)> checked(unique_function<void(storage_error)> done) {
+        if (unanswered_ == 0) is_cut_ |= watch_.stored().bytes.is_cut(runtime_.log().describe(watch_.place.group));
+        ++unanswered_;
+        return [this, must_fail = is_cut_, tell = std::move(done)](const storage_error& error) {
+            if (!error.code) {
+                --unanswered_;
+                watch_.stored().bytes.damage().head_written();
+                if (must_fail) watch_.stored().bytes.wrote_after_cut();
+            }
+            tell(error);
+        };
+    }
+
     void read_rest(const recovered_log& log, opened_handler done) {
         constexpr std::size_t bytes_at_once = 4 << 10;
         const log_index from = log.base.index + 1 + found_.size();
@@ -191,6 +207,9 @@ private:
     }
 
     std::vector<log_record> found_;  ///< by open()
+    std::uint64_t unanswered_ = 0;   ///< writes; a failed one counts for good
+    bool is_cut_ = false;
+    watched_runtime& runtime_;
     member_watch& watch_;
 };
 

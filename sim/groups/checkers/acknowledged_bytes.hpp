@@ -1,12 +1,14 @@
 // Checks that the shared log returns each group's written bytes. A recovered log must result from a prefix of the
 // writes that includes every acknowledged one. It may lack only dropped entries, and each read returns the written bytes.
 // A group that starts again in the same process must find all its writes, since an unanswered one goes on.
+// Damage may cost writes, but then the log takes no further one until its member has started again.
 // Source: docs/concepts/log_storage.md; raft-engine #288.
 #pragma once
 
 #include <sim/checkers/observed_log.hpp>
 #include <sim/core/world.hpp>
 #include <sim/groups/group_place.hpp>
+#include <sim/groups/record_damage.hpp>
 
 #include <lockstep/concepts/file_system.hpp>
 
@@ -37,15 +39,15 @@ public:
         ledger_.wiped();
         log_ = {};
         dropped_ = {};
-        damages_ = 0;
+        damage_ = {};
         is_unknown_ = false;
     }
 
     /// An operator has put another log in its place.
     void replaced() noexcept { is_unknown_ = true; }
-    /// A needed record is damaged. Reads may fail, and one recovery may lack writes. No read may return other bytes.
-    void damaged() noexcept { ++damages_; }
-    bool is_damaged() const noexcept { return damages_ != 0; }
+    /// While there is some, reads may fail, and a recovery may lack writes. No read may return other bytes.
+    record_damage& damage() noexcept { return damage_; }
+    bool is_damaged() const noexcept { return damage_.exists(); }
     /// Whether the log has lost writes. Nothing is checked until adopt().
     bool is_unknown() const noexcept { return is_unknown_; }
     void adopt(const recovered_log& found, std::vector<log_record> records) {
@@ -60,7 +62,7 @@ public:
 
     void recovered(const recovered_log& found) {
         ledger_.found(found);
-        if (is_damaged()) dropped(found.base.index);  // the snapshot may stand in for damaged entries
+        dropped(std::min(found.base.index, damage_.last_entry()));  // the snapshot may stand in for damaged entries
         if (found.base.index > std::max(dropped_, log_.base().index))
             lacks("has lost the entries up to index " + std::to_string(found.base.index.value));
     }
@@ -69,6 +71,17 @@ public:
     void reopened() {
         if (!ledger_.has_found_all() && !is_unknown_ && !is_damaged()) wrong("opens its log before its last write");
     }
+
+    /// Returns whether a running host has cut the log. It knows each record's owner, so only the entries from the first
+    /// damaged one on may be missing. Precondition: the member has no unanswered write.
+    bool is_cut(const recovered_log& now) {
+        if (is_unknown_ || now.last_index >= log_.last()) return false;
+        if (now.last_index + 1 < damage_.first_entry())
+            wrong("has lost entry " + std::to_string(now.last_index.value + 1) + ", which precedes all damage");
+        if (now.term != log_.term() || now.voted_for != log_.voted_for()) wrong("has lost its term or its vote");
+        return true;
+    }
+    void wrote_after_cut() { wrong("acknowledges a write, although its log has lost earlier ones"); }
 
     void was_read(log_index from, const std::vector<log_record>& records, const storage_error& error) {
         if (is_unknown_) return;
@@ -94,7 +107,6 @@ private:
     void lacks(const std::string& what) {
         if (is_unknown_) return;
         if (!is_damaged()) return wrong(what);
-        --damages_;
         is_unknown_ = true;
     }
     void wrong(const std::string& what) { world_.fail(exit_class::correctness, place_.name() + " " + what); }
@@ -106,7 +118,7 @@ private:
     std::function<void(const durable_write&)> listener_;
     durable_log log_;
     log_index dropped_;
-    std::uint64_t damages_ = 0;
+    record_damage damage_;
     bool is_unknown_ = false;
 };
 

@@ -23,7 +23,10 @@ public:
 
     full_hosts(world& w, node_id host, const fault_log& faults) : world_(w), host_(host), faults_(faults) {}
 
-    void enter(phase next) noexcept { phase_ = next; }
+    void enter(phase next) noexcept {
+        if (next == phase::full) filled_at_ = world_.now();
+        phase_ = next;
+    }
     bool is(phase asked) const noexcept { return phase_ == asked; }
 
     void start_ended(error_code error) {
@@ -38,7 +41,8 @@ public:
 
 private:
     void judge(error_code error, const std::string& what) {
-        if (faults_.troubles(host_, {}, {fault_kind::full})) return;  // it takes the room that the host has freed
+        // That fault takes the room that the host has freed.
+        if (faults_.troubles(host_, filled_at_, {fault_kind::full})) return;
         world_.judged(checker_id::full_hosts);
         if (error == errc::no_space)
             world_.fail(exit_class::liveness, "host " + std::to_string(host_.value) + " is full, and " + what);
@@ -48,6 +52,7 @@ private:
     node_id host_;
     const fault_log& faults_;
     phase phase_ = phase::roomy;
+    time_point filled_at_{};
 };
 
 }  // namespace lockstep::sim

@@ -22,8 +22,9 @@ public:
         m.forfeited = m.shown;
         m.lacks_vote = true;
     }
-    /// A record that the member needs is damaged. That may cost its vote once.
+    /// A record that the member needs is damaged. That may cost its vote once, until damage_ended().
     void damaged(node_id id) { ++members_[id].damages; }
+    void damage_ended(node_id id) { members_[id].damages = 0; }
 
     /// The member begins to talk to its peers. Returns whether its disk id has changed.
     bool shows(node_id id, disk_id disk) {

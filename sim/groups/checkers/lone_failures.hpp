@@ -47,7 +47,7 @@ public:
             world_.fail(exit_class::correctness, place_.name() + ": " + what);
     }
 
-    /// Call when a host has found damage in its log. `was_hit`: a fault has damaged or replaced that log.
+    /// Call when a host has found damage in its log. `was_hit`: a fault has damaged or replaced that part of it.
     static void found_damage(world& w, node_id host, bool was_hit) {
         if (!was_hit)
             w.fail(exit_class::correctness,

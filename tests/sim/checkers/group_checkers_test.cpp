@@ -44,11 +44,24 @@ TEST_CASE_METHOD(checked_group, "a group must recover its acknowledged bytes") {
     SECTION("an unasked drop") { log.recovered({term(1), no_node, {first.index, first.term}, {}, first.index}); }
     SECTION("other bytes") { log.was_read(first.index, {{first.index, first.term, 0, {}}}, {}); }
     SECTION("two losses for one damaged record") {
-        log.damaged();
+        log.damage().add(first.index, first.index, {});
+        log.damage().noticed();
         log.recovered({});
+        log.damage().look({});
+        log.damage().start_begins();
         log.adopt({term(1), no_node, {}, {{first.index, first.term}}, first.index}, {first});
+        log.damage().start_succeeded();
         REQUIRE(checker().empty());
         log.recovered({});
+    }
+    SECTION("a loss after the damaged record has died unnoticed") {
+        log.damage().add(first.index, first.index, {});
+        log.damage().look({term(1), no_node, {first.index, first.term}, {}, first.index});
+        log.recovered({});
+    }
+    SECTION("a cut before the damage") {
+        log.damage().add(first.index + 1, first.index + 1, {});
+        CHECK(log.is_cut({term(1), no_node, {}, {}, {}}));
     }
     SECTION("a failed read") { log.was_read(first.index, {}, {errc::not_found, {}}); }
     CHECK(checker() == "acknowledged_bytes");
@@ -175,6 +188,11 @@ TEST_CASE_METHOD(checked_group, "only a member that has lost writes may lose its
         votes.said({request, {}});
     }
     SECTION("a sound member takes a new disk") { votes.shows(id, disk(2)); }
+    SECTION("damage that has ended costs a vote") {
+        votes.damaged(id);
+        votes.damage_ended(id);
+        votes.shows(id, disk(2));
+    }
     SECTION("one damaged record costs two votes") {
         votes.damaged(id);
         votes.shows(id, disk(2));
