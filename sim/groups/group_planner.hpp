@@ -92,12 +92,15 @@ public:
 
     /// Whether the members on `host` may lose their state now.
     bool can_spare(node_id host) const {
+        return std::ranges::all_of(groups_,
+                                   [&](const auto& group) { return can_spare(group_place{host, group.first}); });
+    }
+    bool can_spare(group_place place) const {
+        const auto [host, group] = place;
         if (what_.nodes < group_plan::neighbour_size || (damaged_ != no_node && damaged_ != host)) return false;
         if (harmed_ != host && !has_recovered()) return false;
-        return std::ranges::all_of(groups_, [host](const auto& group) {
-            const planned_group& plan = group.second;
-            return !plan.seats.contains(host) || (plan.is_founded() && !plan.is_arriving(host));
-        });
+        const planned_group& plan = groups_.at(group);
+        return !plan.seats.contains(host) || (plan.is_founded() && !plan.is_arriving(host));
     }
     /// `state_moved` is only for a host that has lost nothing.
     bool is_sound(node_id host) const { return damaged_ != host && (harmed_ != host || has_recovered()); }
@@ -133,7 +136,7 @@ public:
         for (auto& [group, plan] : groups_)
             if (plan.seats.contains(host)) plan.seats.at(host).state_moved = true;
     }
-    /// The host may notice the damage at any later time. Precondition: can_spare(place.host).
+    /// The host may notice the damage at any later time. Precondition: can_spare(place).
     void damaged(group_place place) {
         harmed_ = damaged_ = place.host;
         const planned_group& plan = of(place.group);

@@ -40,10 +40,11 @@ public:
     void before_read(host_watch& host, damage_finder reader, log_index from, log_index to) {
         const auto waiting = std::ranges::find_if(
             waiting_, [&](const waiting_damage& d) { return d.host == host.id() && awaited_reader(d.pick) == reader; });
-        if (waiting == waiting_.end() || world_.now() >= faults_.end() || !planner_.can_spare(host.id())) return;
+        if (waiting == waiting_.end() || world_.now() >= faults_.end()) return;
         if (restores_ != 0) return;  // damage would hold them up for good
         auto records = stored_records(host.box().disk());
-        std::erase_if(records, [&](const stored_record& r) { return !r.is_needed || r.slot < from || r.slot > to; });
+        std::erase_if(records,
+                      [&](const stored_record& r) { return r.slot < from || r.slot > to || !may_lose(host, r); });
         if (records.empty()) return;
         random_generator random(mix64(waiting->pick));
         waiting_.erase(waiting);
@@ -162,13 +163,16 @@ private:
         const bool hits_needed = pick % 2 == 1;
         const bool hits_newest = pick % 4 == 3;
         auto records = stored_records(host.box().disk());
-        std::erase_if(records, [&](const stored_record& r) { return r.is_needed != hits_needed; });
-        if (records.empty() || (hits_needed && !planner_.can_spare(host.id())))
-            return later(look_every, [this, &host, pick] { damage(host, pick); });
+        std::erase_if(records, [&](const stored_record& r) { return hits_needed ? !may_lose(host, r) : r.is_needed; });
+        if (records.empty()) return later(look_every, [this, &host, pick] { damage(host, pick); });
         random_generator random(mix64(pick));
         const stored_record& drawn = records[random.below(records.size())];
         flip_bit(host, hits_newest ? newest_record(records, drawn.group) : drawn, random);
         if (hits_newest && host.box().running()) host.box().crash_loop(1, duration(1), crash_kind::process);
+    }
+    /// Whether the record is needed, and its group can bear the loss.
+    bool may_lose(const host_watch& host, const stored_record& r) const {
+        return r.is_needed && planner_.can_spare(group_place{host.id(), r.group});
     }
     void flip_bit(host_watch& host, const stored_record& hit, random_generator& random) {
         const std::uint64_t offset = hit.offset + random.below(hit.bytes);

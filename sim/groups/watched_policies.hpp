@@ -133,9 +133,11 @@ public:
 
     /// Reads the whole log first, so that the checker sees all recovered bytes.
     void open(opened_handler done) {
+        const bool was_whole = !watch_.stored().bytes.is_unknown();
         observed_log::open(
-            [this, tell = std::move(done)](const recovered_log& log, const storage_error& error) mutable {
+            [this, was_whole, tell = std::move(done)](const recovered_log& log, const storage_error& error) mutable {
                 if (error.code) return tell(log, error);
+                if (was_whole && watch_.stored().bytes.is_unknown()) watch_.stored().bytes.check_cut(log);
                 watch_.stored().bytes.reopened();
                 watch_.stored().bytes.recovered(log);
                 read_rest(log, std::move(tell));

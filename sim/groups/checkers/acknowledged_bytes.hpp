@@ -72,12 +72,15 @@ public:
         if (!ledger_.has_found_all() && !is_unknown_ && !is_damaged()) wrong("opens its log before its last write");
     }
 
-    /// Returns whether a running host has cut the log. It knows each record's owner, so only the entries from the first
-    /// damaged one on may be missing. Precondition: the member has no unanswered write.
-    bool is_cut(const recovered_log& now) {
-        if (is_unknown_ || now.last_index >= log_.last()) return false;
+    /// A running host knows the owner of each record, so it may cut a log only at a damaged entry.
+    void check_cut(const recovered_log& now) {
         if (now.last_index + 1 < damage_.first_entry())
             wrong("has lost entry " + std::to_string(now.last_index.value + 1) + ", which precedes all damage");
+    }
+    /// Returns whether the host has cut the log of a running member. Precondition: it has no unanswered write.
+    bool is_cut(const recovered_log& now) {
+        if (is_unknown_ || now.last_index >= log_.last()) return false;
+        check_cut(now);
         if (now.term != log_.term() || now.voted_for != log_.voted_for()) wrong("has lost its term or its vote");
         return true;
     }
