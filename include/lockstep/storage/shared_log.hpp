@@ -144,6 +144,9 @@ public:
             return refuse(*why, [done = std::move(call.done)](storage_error error) { done({}, std::move(error)); });
         call.done = [this, group = call.group, from = call.from,
                      done = std::move(call.done)](std::vector<log_record> entries, const storage_error& error) mutable {
+            // A repair may have taken the entries while the read was under way.
+            const storage_error* const repaired = repairs_.refusal_of(group, from);
+            if (error.code == errc::not_found && repaired != nullptr) return done({}, *repaired);
             if (error.code != errc::corrupt) return done(std::move(entries), error);
             // The group stops at this answer. Its next start must find the log repaired.
             const detail::log_slot slot = index_.holder_of(group, from).value().place.slot;
