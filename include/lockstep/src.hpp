@@ -87,6 +87,7 @@
 #include <lockstep/os/impl/mount_points.ipp>
 #include <lockstep/os/impl/posix_accounts.ipp>
 #include <lockstep/os/impl/posix_attributes.ipp>
+#include <lockstep/os/impl/posix_dirty_pages.ipp>
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
 #include <lockstep/os/impl/posix_many_files.ipp>

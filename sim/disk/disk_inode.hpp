@@ -72,6 +72,8 @@ struct disk_inode {
     LOCKSTEP_DECL void drop_unsynced();
     /// Simulates a failed sync: only some changes reach the disk, but the kernel marks all of them clean.
     LOCKSTEP_DECL void sync_failed(random_generator& random, unsynced_counts& counts);
+    /// Has the next sync write the bytes that a failed one has dropped.
+    LOCKSTEP_DECL void dirty_again();
     /// Simulates a power failure: each unsynced change is lost, kept or torn at sector boundaries. If `being_synced`,
     /// the first changes are kept, the next is torn, and the rest are lost. Users' files always tear in that order, and
     /// by pages. Returns whether the content changed.

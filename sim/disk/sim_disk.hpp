@@ -112,9 +112,10 @@ public:
     /// Marks `f` as being synced, so that a power failure interrupts that sync. 0 clears the mark.
     void set_being_synced(fd f) { being_synced_ = inode_of(f); }
     LOCKSTEP_DECL result<> sync_failing(fd f);  ///< returns io_error; a random part of the changes is durable
+    LOCKSTEP_DECL void dirty_again(fd f);
     /// syncfs: all contents and names on the file system of `dir` become durable.
     LOCKSTEP_DECL void sync_volume_of(fd dir);
-    /// A failed syncfs. Acts like sync_failing() on the closed files in `dir`; no descriptor would hear of those again.
+    /// A failed syncfs. Acts like sync_failing() on the node's closed files in `dir`. No descriptor hears of those.
     LOCKSTEP_DECL void sync_volume_failing(fd dir);
     void wait_for_tick(volume& v) const noexcept { v.wait_for_tick(clock_ ? clock_->wall_ns() : world_.wall_ns()); }
     LOCKSTEP_DECL result<bool> has_writers(fd f) const;
@@ -191,6 +192,7 @@ public:
     /// Makes the next power failure lose all unsynced changes, instead of drawing their fates.
     void doom_unsynced() noexcept { is_doomed_ = true; }
     std::uint64_t power_losses() const noexcept { return power_losses_; }
+    std::uint64_t mount_changes() const noexcept { return mount_changes_; }  ///< counts mounts and unmounts
     const unsynced_counts& unsynced() const noexcept { return unsynced_; }
 
     /// Attributes disk calls to `owner` instead of a user while this guard exists. Observers read the owner from
@@ -318,6 +320,7 @@ private:
     std::uint32_t last_cookie_ = 0;
     std::uint64_t last_mark_ = 0;
     std::uint64_t power_losses_ = 0;
+    std::uint64_t mount_changes_ = 0;
     std::uint64_t refused_for_room_ = 0;
     inode_ptr being_synced_;
     bool is_doomed_ = false;

@@ -238,6 +238,10 @@ public:
     }
     result<> sync_data(file& f) { return sync_of(f, false); }
     result<> sync_file(file& f) { return sync_of(f, true); }
+    /// It needs no disk, so no fault hits it.
+    void dirty_again(const file& f) {
+        if (who_->alive) disk_.dirty_again(f.fd_);
+    }
     result<bool> has_writers(const file& f) {
         return call({fs_call::status, f.fd_}, [&] { return disk_.has_writers(f.fd_); });
     }

@@ -292,6 +292,11 @@ concept releases_cache = requires(F& fs, typename F::file& file, std::uint64_t a
     fs.release_cache(file, at, bytes);
 };
 
+/// Optional: a `file_system` may make up for a failed sync, so that the next one writes all that reads of the file
+/// return, or fails too. It changes no byte, also while other programs write. The file may be open only for reading.
+template <class F>
+concept dirties_again = requires(F& fs, typename F::file& file) { fs.dirty_again(file); };
+
 /// Optional: a `file_system` may prove that no program has written to a file, where timestamps are too recent for that.
 template <class F>
 concept watches_writes =

@@ -92,6 +92,9 @@ public:
     void release_cache(file& opened, std::uint64_t at, std::uint64_t bytes) const {
         if constexpr (releases_cache<F>) fs_.release_cache(opened, at, bytes);
     }
+    void dirty_again(file& opened) const {
+        if constexpr (dirties_again<F>) fs_.dirty_again(opened);
+    }
 
     // --- the call fails with `unsupported` ---
 

@@ -108,6 +108,8 @@ public:
     /// Requests a write lease. Fails with `unsupported` unless the process owns the file or has CAP_LEASE.
     LOCKSTEP_DECL result<bool> is_open_elsewhere(const file& f);
     LOCKSTEP_DECL void release_cache(const file& f, std::uint64_t at, std::uint64_t bytes);
+    /// Needs Linux 5.14, /proc, and a file that this process owns or may write to. Otherwise it does nothing.
+    LOCKSTEP_DECL void dirty_again(const file& f);
     struct write_watch {
         file watched;
         descriptor events;  ///< an inotify instance of its own
@@ -150,15 +152,17 @@ private:
 static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_system> && finds_data<posix_file_system> &&
               clones_files<posix_file_system> && knows_users<posix_file_system> &&
               tells_other_handles<posix_file_system> && releases_cache<posix_file_system> &&
-              watches_writes<posix_file_system> && watches_files<posix_file_system> &&
-              syncs_volumes<posix_file_system> && writes_synchronously<posix_file_system> &&
-              stores_metadata<posix_file_system> && finds_accounts_soon<posix_file_system>);
+              dirties_again<posix_file_system> && watches_writes<posix_file_system> &&
+              watches_files<posix_file_system> && syncs_volumes<posix_file_system> &&
+              writes_synchronously<posix_file_system> && stores_metadata<posix_file_system> &&
+              finds_accounts_soon<posix_file_system>);
 
 }  // namespace lockstep::os
 
 #ifndef LOCKSTEP_SEPARATE_COMPILATION
 #include <lockstep/os/impl/posix_accounts.ipp>
 #include <lockstep/os/impl/posix_attributes.ipp>
+#include <lockstep/os/impl/posix_dirty_pages.ipp>
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
 #include <lockstep/os/impl/posix_many_files.ipp>

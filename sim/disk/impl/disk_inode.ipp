@@ -231,6 +231,10 @@ LOCKSTEP_DECL void disk_inode::sync_failed(random_generator& random, unsynced_co
     ++rewrites;
 }
 
+LOCKSTEP_DECL void disk_inode::dirty_again() {
+    if (durable && *durable != content) note({.bytes = content, .old_size = content.size(), .old_bytes = content});
+}
+
 LOCKSTEP_DECL bool disk_inode::lose_power(random_generator& random, unsynced_counts& counts, bool being_synced) {
     bool is_torn = false;
     if (!unsynced.empty() || durable) {

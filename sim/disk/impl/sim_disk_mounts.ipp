@@ -72,6 +72,7 @@ LOCKSTEP_DECL result<> sim_disk::mount(mount_id id, std::string_view path) {
     if (is_mounted(id) || directory == root_) return make_error_code(errc::mounted);
     volumes_[id]->pool->detached = false;
     cover(volumes_[id], directory);
+    ++mount_changes_;
     mounted_.push_back(id);
     return {};
 }
@@ -86,6 +87,7 @@ LOCKSTEP_DECL result<> sim_disk::unmount(mount_id id, unmount_mode how) {
     if (how == unmount_mode::when_unused && (!inside.empty() || root->pool->descriptors != 0))
         return make_error_code(errc::mounted);
     inside.push_back(id);
+    ++mount_changes_;
     for (const mount_id gone : inside) {
         uncover(volumes_[gone]);
         std::erase(mounted_, gone);

@@ -22,6 +22,13 @@ LOCKSTEP_DECL result<> sim_disk::sync_failing(fd f) {
     return make_error_code(errc::io_error);
 }
 
+LOCKSTEP_DECL void sim_disk::dirty_again(fd f) {
+    const inode_ptr inode = inode_of(f);
+    if (!inode) return;
+    inode->dirty_again();
+    inode->ctime_ns = stamp_of(*inode->pool);
+}
+
 LOCKSTEP_DECL void sim_disk::sync_volume_of(fd dir) {
     const std::shared_ptr<volume> pool = inode_of(dir)->pool;
     const auto other = std::ranges::find(volumes_, pool, &disk_inode::pool);
@@ -41,7 +48,8 @@ LOCKSTEP_DECL void sim_disk::sync_volume_of(fd dir) {
 
 LOCKSTEP_DECL void sim_disk::sync_volume_failing(fd dir) {
     for (const auto& [name, inode] : inode_of(dir)->entries) {
-        if (inode->open != 0 || inode->unsynced.empty()) continue;
+        // The kernel keeps the error of a user's file for the first fsync of that file, which is sync_failing().
+        if (inode->open != 0 || inode->unsynced.empty() || inode->tears_by_pages) continue;
         inode->sync_failed(random_, unsynced_);
         for (disk_observer* o : observers_) o->sync_failed(*inode);
     }

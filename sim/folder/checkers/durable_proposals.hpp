@@ -46,7 +46,7 @@ private:
     /// The part of the command that has never been durable, or an empty string.
     std::string unsynced_part(const folder::command& command) {
         using enum folder::operation;
-        follow_power();
+        follow_disk();
         const bool is_new = command.what == create || command.what == replace;
         const bool is_file = command.type == folder::entry_type::file;
         if ((is_new || command.what == write) && is_file && contents_.is_unsynced(edit_history::key(command.hash)))
@@ -88,7 +88,7 @@ private:
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
 
     void inode_changed(const disk_inode& inode, inode_change how) override {
-        follow_power();
+        follow_disk();
         if (disk_.actor() != sim_disk::user) return;
         // Each file begins empty.
         if (how == inode_change::content && !inode.content.empty())
@@ -97,7 +97,7 @@ private:
     }
 
     void names_changed(std::span<const name_edit> edits) override {
-        follow_power();
+        follow_disk();
         for (const name_edit& e : edits) {
             // The disk is newer than a removed file's bytes and mode once that removal is durable.
             if (e.before && !std::ranges::contains(edits, e.before, &name_edit::after)) {
@@ -119,7 +119,9 @@ private:
 
     /// The sync of one directory may take the changes of others with it.
     void synced(const disk_inode& inode) override {
-        contents_.synced(inode.serial);
+        const bool has_dropped_bytes =
+            !inode.is_directory() && !std::ranges::equal(inode.synced_bytes(), inode.content);
+        if (!has_dropped_bytes) contents_.synced(inode.serial);
         modes_.synced(inode.serial);
         modes_.add_durable(inode.mode & 01777);
         if (!inode.is_directory()) return;
@@ -133,9 +135,11 @@ private:
         });
     }
 
-    /// Whatever a power failure leaves is durable.
-    void follow_power() {
-        if (std::exchange(power_losses_, disk_.power_losses()) == disk_.power_losses()) return;
+    /// Whatever a power failure or an unmount leaves is durable. The node cannot sync what a new mount has covered.
+    // Excuse: "A mount hides files from the node"
+    void follow_disk() {
+        const std::uint64_t breaks = disk_.power_losses() + disk_.mount_changes();
+        if (std::exchange(breaks_, breaks) == breaks) return;
         contents_.synced_all();
         modes_.synced_all();
         names_.synced_all();
@@ -147,7 +151,7 @@ private:
     ledger<std::uint32_t> modes_;
     ledger<std::string> names_;
     std::map<std::uint64_t, std::weak_ptr<disk_inode>> directories_;  ///< with waiting names, by serial
-    std::uint64_t power_losses_ = 0;
+    std::uint64_t breaks_ = 0;                                        ///< power failures, mounts and unmounts
     bool judges_modes_ = true;
 };
 

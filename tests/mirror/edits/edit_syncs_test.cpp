@@ -84,6 +84,34 @@ TEST_CASE("a failed fsync of an edit is final, and a lack of descriptors is not"
     CHECK(w.run().error() == errc::io_error);
 }
 
+TEST_CASE("the next fsync of an edit writes the bytes that a failed one has dropped") {
+    edited_world w;
+    // A failed fsync may also have written all bytes.
+    const std::string paths[] = {"top/a", "top/b", "top/c", "top/e", "top/f", "top/g"};
+    for (const std::string& path : paths) w.write(path, "old");
+    w.make_durable();
+    for (const std::string& path : paths) {
+        w.write(path, "new");
+        w.add_inode(path);
+        w.box().fail_at_call(1, errc::io_error, &sim::is_sync);
+        REQUIRE(w.run().error() == errc::io_error);
+        REQUIRE(w.run());
+        w.wanted = {};
+    }
+    auto found = w.survivors();
+    for (const std::string& path : paths) CHECK(found[path] == "file 0644 new");
+}
+
+TEST_CASE("an edit that cannot be opened waits until a sync of its device has succeeded") {
+    edited_world w;
+    w.write("top/d/f", "new");
+    w.add_inode("top/d/f");
+    w.rename("top/d/f", "top/d/g");
+    w.box().fail_at_call(1, errc::io_error, &sim::is_sync);
+    CHECK(sync::must_sync_again(w.run().error()));
+    CHECK(w.survivors()["top/d/g"] == "file 0644 new");
+}
+
 TEST_CASE("an edit does not count as durable while the root cannot be opened") {
     edited_world w;
     w.add_names("top/d");

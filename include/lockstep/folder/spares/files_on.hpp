@@ -4,6 +4,7 @@
 #include <lockstep/concepts/with_defaults.hpp>
 #include <lockstep/folder/mirror/large/file_builder.hpp>
 #include <lockstep/folder/mirror/local/directory_sync.hpp>
+#include <lockstep/folder/mirror/local/file_sync.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
 #include <lockstep/folder/spares/files.hpp>
 #include <lockstep/storage/durable_file.hpp>
@@ -100,7 +101,7 @@ public:
         if (!file) return file.error();
         const auto status = fs_.status(*file);
         if (!status || !sync::same_inode(*status, expected)) return make_error_code(errc::not_found);
-        LOCKSTEP_TRY(synced(fs_.sync_file(*file)));
+        LOCKSTEP_TRY(synced(sync::sync_users_file(fs_, *file)));
         for (std::string below = path; !below.empty(); below = sync::split_path(below).parent) {
             auto folder = open_folder({area::directory, {}, below});
             if (!folder) return folder.error();

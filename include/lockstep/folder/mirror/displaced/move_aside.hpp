@@ -6,6 +6,7 @@
 
 #include <lockstep/folder/mirror/displaced/aside_names.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
+#include <lockstep/folder/mirror/local/file_sync.hpp>
 #include <lockstep/folder/mirror/local/journal_records.hpp>
 #include <lockstep/folder/mirror/local/staging.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
@@ -131,7 +132,7 @@ private:
         if (status->type == file_type::regular) {
             auto file = fs_.open_file(staging, staged, open_mode::read, 0);
             if (!file && file.error() != errc::permission_denied) return file.error();
-            if (file) LOCKSTEP_TRY(or_stop(fs_.sync_file(*file)));
+            if (file) LOCKSTEP_TRY(or_stop(sync_users_file(fs_, *file)));
         }
         aside_version version{aside_stem(split_path(move.item.path).name)};
         std::set<std::uint64_t>& numbers = to.numbers[version.stem];

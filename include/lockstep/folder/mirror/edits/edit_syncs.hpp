@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/directory_sync.hpp>
+#include <lockstep/folder/mirror/local/file_sync.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 
 #include <cstdint>
@@ -40,7 +41,7 @@ struct edit_syncs {
     bool empty() const noexcept { return inodes.empty() && directories.empty(); }
 };
 
-/// Whether sync_edits() has failed before an fsync, and must be repeated.
+/// Whether sync_edits() has failed without a failed fsync, and must be repeated.
 inline bool must_sync_again(error_code why) { return why == errc::would_block || lockstep::detail::is_shortage(why); }
 
 namespace detail {
@@ -112,17 +113,18 @@ private:
         if (lockstep::detail::is_shortage(now.error())) return now.error();
         if (!now || !same_inode(*now, one.disk)) return sync_device_of(one.path);
         if constexpr (std::is_same_v<Handle, directory>) return as_final(fs_.sync_directory(*opened));
-        else return as_final(fs_.sync_file(*opened));
+        else return as_final(sync_users_file(fs_, *opened));
     }
 
     /// For an inode that cannot be opened, because it has moved or after `chmod 0`. An error of the sync may be that of
-    /// another program's file, so it does not stop the node.
+    /// another program's file, so it does not stop the node. The edits wait until a sync succeeds.
     result<> sync_device_of([[maybe_unused]] const std::string& path) {
         if constexpr (syncs_volumes<FileSystem>) {
             auto near = open_above(path);
-            if (lockstep::detail::is_shortage(near.error())) return near.error();
+            if (lockstep::detail::is_transient(near.error())) return near.error();
             if (!near || synced_.contains(near->device)) return {};
-            if (fs_.sync_volume(near->handle)) synced_.insert(near->device);
+            if (!fs_.sync_volume(near->handle)) return make_error_code(errc::would_block);
+            synced_.insert(near->device);
         }
         return {};
     }
@@ -133,7 +135,7 @@ private:
         auto opened = fs_.open_directory_at(root_, parent);
         const auto now = opened ? fs_.status(*opened) : result<file_status>(opened.error());
         if (now) return opened_directory{std::move(*opened), now->device};
-        if (parent.empty() || lockstep::detail::is_shortage(now.error())) return now.error();
+        if (parent.empty() || lockstep::detail::is_transient(now.error())) return now.error();
         return open_above(parent);
     }
 

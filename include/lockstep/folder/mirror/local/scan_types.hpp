@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/bare_accounts.hpp>
+#include <lockstep/folder/mirror/local/file_sync.hpp>
 #include <lockstep/folder/mirror/local/ignore_view.hpp>
 #include <lockstep/folder/mirror/local/local_tree.hpp>
 #include <lockstep/folder/mirror/local/options.hpp>
@@ -106,7 +107,7 @@ using inode_sync = std::function<result<>()>;
 
 template <file_system FileSystem>
 inode_sync sync_through(FileSystem& fs, std::shared_ptr<typename FileSystem::file> file) {
-    return [&fs, open = std::move(file)] { return fs.sync_file(*open); };
+    return [&fs, open = std::move(file)] { return sync_users_file(fs, *open); };
 }
 
 /// One difference between the disk and the local tree.

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/mirror/local/directory_sync.hpp>
+#include <lockstep/folder/mirror/local/file_sync.hpp>
 #include <lockstep/folder/mirror/recovery/before_0_6.hpp>
 #include <lockstep/folder/mirror/recovery/in_place_steps.hpp>
 #include <lockstep/folder/mirror/recovery/intents.hpp>
@@ -147,7 +148,7 @@ private:
         const split_path at(path);
         auto parent = disk_.open(at.parent);
         auto file = parent ? detail::conclusive(fs_.open_file(*parent, at.name, open_mode::read, 0)) : parent.error();
-        return file ? fs_.sync_file(*file) : result<>();
+        return file ? sync_users_file(fs_, *file) : result<>();
     }
 
     /// Restores the mode of a directory that the last run made writable temporarily (temporary_permissions.hpp). Does

@@ -3,6 +3,7 @@
 
 #include <lockstep/folder/mirror/local/account_book.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
+#include <lockstep/folder/mirror/local/file_sync.hpp>
 #include <lockstep/folder/mirror/local/set_metadata.hpp>
 
 #include <set>
@@ -72,7 +73,7 @@ public:
         if (!now) return now.error();
         LOCKSTEP_TRY(
             set_metadata(fs_, opened, *now, rights_after(*now, type_of(action), before_->mode, before_->metadata)));
-        return fs_.sync_file(opened);
+        return sync_users_file(fs_, opened);
     }
 
 private:

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/concepts/with_defaults.hpp>
+#include <lockstep/folder/mirror/local/file_sync.hpp>
 #include <lockstep/folder/mirror/local/local_attributes.hpp>
 #include <lockstep/folder/mirror/local/placement_watch.hpp>
 #include <lockstep/folder/mirror/write/steps/batch.hpp>
@@ -44,7 +45,7 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     const auto undo = [&](error_code why) {
         (void)set_plain_mode(batch, **parent, *file, before->mode);
         undo_metadata(batch, step, *file);
-        if (auto synced = fs.sync_file(*file); !synced) batch.stop(synced.error(), action.path);
+        if (auto synced = sync_users_file(fs, *file); !synced) batch.stop(synced.error(), action.path);
         step.fail(why);
     };
     // Set the mtime only if the committed one has changed. Replicated times are clamped to the years 1677 to 2262, so
@@ -55,7 +56,7 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     auto now = fs.status(*file);
     if (!now && is_timed) (void)fs.set_mtime(*file, before->mtime_ns);
     if (!now) return undo(now.error());
-    if (auto synced = fs.sync_file(*file); !synced) {
+    if (auto synced = sync_users_file(fs, *file); !synced) {
         batch.stop(synced.error(), action.path);
         return step.fail(synced.error());
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/concepts/with_defaults.hpp>
+#include <lockstep/folder/mirror/local/file_sync.hpp>
 #include <lockstep/folder/mirror/local/volume_identity.hpp>
 #include <lockstep/folder/mirror/write/steps/batch.hpp>
 
@@ -28,7 +29,7 @@ bool sync_content(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
         step.retry();
         return false;
     }
-    if (auto synced = batch.fs.sync_file(*file); !synced) {
+    if (auto synced = sync_users_file(batch.fs, *file); !synced) {
         batch.stop(synced.error(), step.action.path);
         step.fail(synced.error());
         return false;
