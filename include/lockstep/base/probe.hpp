@@ -62,6 +62,7 @@ namespace lockstep {
     X(conflict_copy_amended)                                                                                           \
     X(conflict_copy_withdrawn)                                                                                         \
     X(removed_file_returned_unchanged)                                                                                 \
+    X(finding_already_committed)                                                                                       \
     X(edit_beat_removal)                                                                                               \
     X(removal_refused)                                                                                                 \
     X(move_refused_entry_moved_on)                                                                                     \

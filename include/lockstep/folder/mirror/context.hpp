@@ -60,7 +60,8 @@ struct mirror_context {
                                 .racy = options.racy,
                                 .unreadable = options.unreadable,
                                 .changing_scans_max = options.changing_scans_max,
-                                .removals_at_once = options.proposals_max / 4 + 1}};
+                                .removals_at_once = options.proposals_max / 4 + 1},
+                               &committed};
     sync::set_back set_back{tracker, committed, !options.stays_reader};  ///< see sets_back()
     sync::scan_queue scans{};  ///< any part adds scans, and folder_reader runs them
     unconfirmed_edits unconfirmed{};

@@ -102,7 +102,9 @@ enum class whereabouts : std::uint8_t { unknown, gone, elsewhere };
 
 class edit_tracker {
 public:
-    explicit edit_tracker(tracker_options o = {}) : options_(o) {}
+    /// An edit whose result `*committed` already has is recorded, and not proposed.
+    explicit edit_tracker(tracker_options o = {}, const folder::tree* committed = nullptr)
+        : options_(o), committed_(committed) {}
 
     /// Call first. `session` is the session of this run, and `local` describes the files on the disk.
     void start(session_id session, local_tree local, detail::torn_files torn = {}, owed_names owed = {}) {
@@ -414,6 +416,7 @@ public:
     std::vector<std::string> take_torn() { return std::exchange(torn_paths_, {}); }
     std::vector<requested_scan> take_scans() {
         asked_by_name_.clear();
+        for (const entry_id entry : std::exchange(shown_, {})) release_scans(entry);
         return std::exchange(scans_, {});
     }
     std::set<entry_id> take_stale() { return std::exchange(stale_, {}); }  ///< entries to plan disk steps for
@@ -530,6 +533,7 @@ private:
     /// Adds the fields that all commands have, assigns the sequence number, and remembers the command.
     LOCKSTEP_DECL void propose(folder::command command, std::uint64_t generation, std::string staged = {},
                                entry_id saved_file = root_entry);
+    LOCKSTEP_DECL bool record_if_shown(const folder::command& command);
     LOCKSTEP_DECL void note_proposal(const folder::command& command, entry_id entry);
     LOCKSTEP_DECL void note_state(entry_id entry);
     LOCKSTEP_DECL std::optional<entry_id> note_former_occupant(const local_record& record);
@@ -623,6 +627,7 @@ private:
     static LOCKSTEP_DECL bool has_left_its_path(const finding& found, const absence& gone);
 
     tracker_options options_;
+    const folder::tree* committed_;
     session_id session_;
     std::uint64_t next_sequence_ = 1;
     local_tree local_;
@@ -662,6 +667,7 @@ private:
     std::vector<requested_scan> scans_;
     // Inode and barrier generation of files whose other hard links already have scan requests.
     std::set<std::pair<std::uint64_t, std::uint64_t>> asked_by_name_;
+    std::vector<entry_id> shown_;  // their edits needed no command, so the scans that wait for one can begin
     std::set<entry_id> stale_;
     std::set<entry_id> unconfirmed_;
     std::vector<entry_id> rerecorded_;

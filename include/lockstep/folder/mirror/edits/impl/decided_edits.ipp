@@ -3,6 +3,7 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
+#include <lockstep/folder/mirror/edits/shown_edits.hpp>
 #include <lockstep/folder/tree/parent_modes.hpp>
 
 #include <algorithm>
@@ -93,6 +94,25 @@ LOCKSTEP_DECL void edit_tracker::take_outcome(log_index index, const folder::com
         updated.placement_version = now->placement_version;
     if (updated != *record) put(updated);
     unconfirmed_.insert(command.entry);
+}
+
+/// Takes an edit for decided if the committed tree has its result, and returns whether it has. Call once the local tree
+/// has the edit. Its syncs are still made, before its note reaches the journal.
+LOCKSTEP_DECL bool edit_tracker::record_if_shown(const folder::command& command) {
+    const entry_id id = command.entry;
+    if (!committed_ || by_entry_.contains(id) || !detail::shows_edit(*committed_, command)) return false;
+    sometimes(probe::finding_already_committed);
+    if (known_record record = local_.find(id); record && command.what != operation::remove) {
+        if (command.what == operation::write) record->content_version = committed_->find(id)->content_version;
+        if (command.what == operation::move) record->placement_version = committed_->find(id)->placement_version;
+        put(*record);
+    }
+    if (command.what == operation::write || command.what == operation::remove) bases_.forget(id);
+    note_state(id);
+    unconfirmed_.insert(id);
+    stale_.insert(id);
+    shown_.push_back(id);
+    return true;
 }
 
 namespace detail {

@@ -15,10 +15,11 @@ using folder::operation;
 
 LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t generation, const folder::tree& committed) {
     if (const auto restored = announced_.applied_to(found, local_)) {
-        const std::uint64_t last_proposed = next_sequence_;
+        const auto edits = [this] { return next_sequence_ + shown_.size(); };
+        const std::uint64_t edits_before = edits();
         find(*restored, generation, committed);
         // While an opening waits, only a part of the rights has been proposed.
-        if (next_sequence_ != last_proposed && !openings_.contains(found.entry)) announced_.forget(found.path);
+        if (edits() != edits_before && !openings_.contains(found.entry)) announced_.forget(found.path);
         return;
     }
     if (const auto kept = detail::with_kept_names(found, local_)) return find(*kept, generation, committed);
@@ -363,7 +364,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     else if (is_file && !found.content_changed && command.sets_mode)
         propose_mode(std::move(command), old, committed, generation);
     else propose(std::move(command), generation);
-    undecided_.rbegin()->second.scanned_in = found.scanned_in;
+    if (by_entry_.contains(old.id)) undecided_.at(by_entry_.at(old.id)).scanned_in = found.scanned_in;
 }
 
 LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local_record& old,
@@ -514,6 +515,8 @@ LOCKSTEP_DECL void edit_tracker::read_ended() {
 
 LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t generation, std::string staged,
                                          entry_id saved_file) {
+    const bool is_in_local_tree = staged.empty() && saved_file == root_entry && !is_untracking(command.entry);
+    if (is_in_local_tree && record_if_shown(command)) return;
     command.session = session_;
     command.sequence = next_sequence_++;
     if (command.path.empty()) command.path = local_.path_of(command.where).value_or(command.where.name);
