@@ -18,15 +18,16 @@ struct short_world : world {
     void fail_call(std::uint64_t n) { disk().fail_at(disk().calls() + n, errc::too_many_open_files); }
     void report_removal(const std::string& name) { mirror().hinted({{hint::kind::name, name, false, true}}); }
 
-    void pass_barrier() {
+    bool passes_barrier() {
         bool has_passed = false;
         mirror().flush([&] { has_passed = true; });
-        for (int second = 0; second < 10 && !has_passed; ++second) {
+        for (int second = 0; second < 30 && !has_passed; ++second) {
             pass_seconds(1);
             deliver(1);
         }
-        REQUIRE(has_passed);
+        return has_passed;
     }
+    void pass_barrier() { REQUIRE(passes_barrier()); }
 };
 
 }  // namespace
@@ -42,13 +43,18 @@ TEST_CASE("a root that could not be opened for its watch gets one later") {
 }
 
 TEST_CASE("no failed call lets a barrier pass before a fleeting name is durably gone") {
-    short_world w;
-    w.report_removal("d/fleeting");
-    w.pass_seconds(1);
-    const std::uint64_t syncs = w.disk().syncs();
-    w.fail_call(GENERATE(1u, 5u));
-    w.pass_barrier();
-    CHECK(w.disk().syncs() > syncs);
+    for (std::uint64_t call = 1;; ++call) {
+        CAPTURE(call);
+        short_world w;
+        w.pass_barrier();  // the first one syncs all directories
+        w.report_removal("d/fleeting");
+        w.pass_seconds(1);
+        const std::uint64_t calls = w.disk().calls(), syncs = w.disk().syncs();
+        w.fail_call(call);
+        if (w.passes_barrier()) CHECK(w.disk().syncs() > syncs);
+        else CHECK((!w[1].reports.empty() && w[1].reports.back().starts_with("fatal: ")));
+        if (w.disk().calls() < calls + call) break;
+    }
 }
 
 TEST_CASE("no failed call lets a removal leave the node before its directory is synced") {

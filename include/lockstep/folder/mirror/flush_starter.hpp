@@ -22,10 +22,10 @@ namespace lockstep::detail {
 template <class Context>
 class flush_starter {
 public:
-    /// `begun` is called when a flush has queued its scans.
+    /// `woken` is called when a flush has queued its scans, or has ended outside of finish().
     flush_starter(Context& context, folder_reader<Context>& reader, displaced_edits<Context>& displaced,
-                  ignore_keeper& ignore, unique_function<void()> begun)
-        : context_(context), reader_(reader), displaced_(displaced), ignore_(ignore), begun_(std::move(begun)) {}
+                  ignore_keeper& ignore, unique_function<void()> woken)
+        : context_(context), reader_(reader), displaced_(displaced), ignore_(ignore), woken_(std::move(woken)) {}
 
     void hinted(const hint& h) { fleeting_.hinted(h); }
 
@@ -39,8 +39,7 @@ public:
             if (!edits.searches || !context_.options.barriers_search || context_.watcher.counters().polling) then();
             else reader_.find_unseen_changes(edits.path, std::move(then));
         };
-        context_.watcher.flush(alive_.guard(
-            [this, then = std::move(look)](error_code) mutable { fleeting_.make_durable(std::move(then)); }));
+        context_.watcher.flush(alive_.guard([then = std::move(look)](error_code) mutable { then(); }));
     }
 
     /// Ends the flushes that have nothing left to wait for. Like `large_reader`, each of `others` may still find an edit.
@@ -62,20 +61,28 @@ private:
     void begin(unique_function<void()> done, std::shared_ptr<const time_point> until, const std::string& path) {
         reader_.scan_for_barrier();
         displaced_.barrier_begins(context_.generation);
-        auto flushed = [this, then = std::move(done)] {
+        auto durable = [this, until, then = std::move(done)] {
+            if (!until || context_.now() < *until) then();
+        };
+        auto flushed = [this, then = std::move(durable)]() mutable {
             ignore_.removals().end_decided();
-            then();
+            fleeting_.make_durable(std::move(then));
         };
         context_.flushes.add(context_.generation++, std::move(flushed), std::move(until), path);
-        begun_();
+        woken_();
+    }
+
+    void wake() {
+        woken_();
+        context_.node.progress();
     }
 
     Context& context_;
     folder_reader<Context>& reader_;
     displaced_edits<Context>& displaced_;
     ignore_keeper& ignore_;
-    unique_function<void()> begun_;
-    fleeting_names<Context> fleeting_{context_};
+    unique_function<void()> woken_;
+    fleeting_names<Context> fleeting_{context_, [this] { wake(); }};
     lifetime alive_;
 };
 

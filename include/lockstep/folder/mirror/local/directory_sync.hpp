@@ -31,16 +31,4 @@ result<> sync_directory_at(FileSystem& fs, typename FileSystem::directory& root,
     return is_changed_by_user(opened.error()) ? result<>() : result<>(opened.error());
 }
 
-/// Fsyncs directories and all above them.
-/// Fails if an fsync may have failed, or with a shortage, after which the caller retries. Scans deal with a missing root.
-template <file_system FileSystem>
-result<> sync_names(FileSystem& fs, const root_location& where, std::set<std::string> directories) {
-    if (directories.empty()) return {};
-    auto root = open_root(fs, where);
-    if (!root) return lockstep::detail::is_shortage(root.error()) ? result<>(root.error()) : result<>();
-    add_ancestors(directories);
-    for (const std::string& path : directories) LOCKSTEP_TRY(sync_directory_at(fs, root->root, path));
-    return {};
-}
-
 }  // namespace lockstep::sync
