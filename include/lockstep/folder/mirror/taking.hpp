@@ -152,9 +152,16 @@ private:
         return record.type == folder::entry_type::directory && record.placement_version == folder::version{} &&
                !context_.committed.find(record.id) && !context_.tracker.has_edit(record.id);
     }
+    /// Whether a local directory is a mount point, or leads to one. It cannot be removed, so only its files go aside,
+    /// and it is proposed as a new directory after the taking.
+    bool stays_for_mount(const sync::local_record& record) const {
+        if (!is_local_directory(record)) return false;
+        const auto stays = [this](entry_id child) { return stays_for_mount(*local_.find(child)); };
+        return record.disk.mount == mount_point::yes || std::ranges::any_of(local_.children(record.id), stays);
+    }
     bool must_leave(const sync::local_record& record) const {
-        return sync::is_local_version(record) ||
-               (is_local_directory(record) && !writer_.obstacles().is_left_over(record.id));
+        if (sync::is_local_version(record)) return true;
+        return is_local_directory(record) && !writer_.obstacles().is_left_over(record.id) && !stays_for_mount(record);
     }
 
     bool is_clear() {
@@ -175,7 +182,8 @@ private:
         std::vector<byte_buffer> records;
         local_.for_each([&](sync::local_record record) {
             record.listed_ns = 0;
-            if (is_local_directory(record)) records.push_back(sync::encode_record(record));
+            if (stays_for_mount(record)) records.push_back(sync::encode_record(sync::erased_record{record.id}));
+            else if (is_local_directory(record)) records.push_back(sync::encode_record(record));
         });
         auto job = [journal = context_.journal, records = std::move(records), note = context_.node.note_taken] {
             const result<> synced = journal->append(records, /*sync=*/true);
@@ -194,9 +202,22 @@ private:
 
     void ended() {
         context_.node.taken();
+        forget_local_mounts();
         if (!context_.options.is_reader) ignore_.follow_disk();
         for (postponed_flush& waiting : std::exchange(postponed_, {}))
             flusher_.flush(std::move(waiting.done), std::move(waiting.until));
+    }
+
+    void forget_local_mounts() {
+        std::vector<entry_id> staying;
+        local_.for_each([&](const sync::local_record& record) {
+            if (stays_for_mount(record)) staying.push_back(record.id);
+        });
+        for (const entry_id id : staying) {
+            if (auto path = local_.path_of(id))
+                context_.scans.add({.path = std::move(*path), .deep = true}, context_.generation);
+            context_.tracker.removed(id);
+        }
     }
 
     Context& context_;
