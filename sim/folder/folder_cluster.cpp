@@ -142,10 +142,6 @@ public:
         });
         admin_.on_departure = [this](node_id id) { users_[id.value - 1]->leave(); };
         admin_.on_clean_stop = [this](node_id id) { provenance_.stopped_cleanly(id); };
-        provenance_.may_miss_syncs = [this](node_id id) {
-            return machines()[id.value - 1]->counts().last_failed_call != time_point{} ||
-                   !mounts_.all_seen(id, time_point(duration(1)));
-        };
         provenance_.returned_after_restart = [this](std::uint32_t mode) { history_.may_have_opened(mode); };
         admin_.holds_back = [this] { return are_some_left_out(); };
         faults_->set_copies(

@@ -184,9 +184,11 @@ private:
         edit(node, moves ? edit_order{move, "u", file} : edit_order{remove, "u", {}});
     }
 
-    /// A file that is removed before the cluster has it: at once, or while the node is cut off.
+    /// A file that is removed before the cluster has it: at once, or while the node is cut off or stopped.
     void fleeting_file(node_id node) {
-        const bool is_cut_off = random_.one_in(2);
+        const std::uint64_t when = random_.below(3);
+        const bool is_cut_off = when == 1, is_stopped = when == 2;
+        if (is_stopped) out_.add(story_verb::stop, node);
         const std::string file = one_of(random_, std::array{"v", "d/v", "e/v"});
         if (is_cut_off) out_.add(story_verb::cut, node);
         const std::uint64_t size = is_cut_off && random_.one_in(2) ? 2 * story_writer::log_bytes : some_size();
@@ -194,7 +196,7 @@ private:
         if (is_cut_off) out_.wait(200ms);
         edit(node, {edit_verb::remove, file, {}});
         if (is_cut_off) out_.wait(300ms);
-        out_.add(story_verb::mend, node);
+        out_.add(is_stopped ? story_verb::start : story_verb::mend, node);
         out_.barrier(node);
         out_.crash(node, any_outage());
     }
