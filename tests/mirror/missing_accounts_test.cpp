@@ -168,3 +168,30 @@ TEST_CASE("an entry that has lost its name keeps the cluster's, unless a user ha
     lockstep::sync::detail::keep_names(now = without_team, before, committed);
     CHECK(now == without_team);
 }
+
+TEST_CASE("only its sender gives a bare number a name") {
+    const node_id sender(3), other(4);
+    local_record record;
+    record.metadata = file_metadata{file_owner{folder::bare_number(20, sender), folder::bare_number(20, other)}};
+    const file_metadata named{file_owner{team, team}};
+    CHECK(folder::owner_text(*record.metadata->owner) == "20:20");
+    CHECK_FALSE(lockstep::sync::has_late_names(node_id(5), record, named));
+    CHECK(lockstep::sync::add_late_names(sender, record, named) == owner_part);
+    CHECK(record.metadata->owner == file_owner{team, folder::bare_number(20, other)});
+}
+
+TEST_CASE("a bare number keeps the sender that the cluster has for its path") {
+    const file_metadata committed{file_owner{folder::bare_number(4000, node_id(3)), root}};
+    fitted_node node(0600, committed);
+    node.found.metadata = {node.on_disk, file_metadata{file_owner{folder::bare_number(4000, node_id(1)), root}}};
+    CHECK(*lockstep::sync::detail::with_kept_names(node.found, node.local, {}).value().metadata.named == committed);
+
+    // A server that joins with a copy has no record of the path yet.
+    folder::entry twin;
+    twin.id = file_id;
+    twin.where = {root_entry, "f"};
+    twin.metadata = committed;
+    folder::tree tree;
+    tree.put(twin);
+    CHECK(*lockstep::sync::detail::with_kept_names(node.found, {}, tree).value().metadata.named == committed);
+}

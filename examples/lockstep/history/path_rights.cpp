@@ -1,5 +1,7 @@
 #include "path_rights.hpp"
 
+#include <lockstep/folder/tree/metadata.hpp>
+
 #include <algorithm>
 #include <optional>
 
@@ -21,10 +23,6 @@ struct grant {
 };
 using grants = std::vector<grant>;
 
-bool is_same(const system_account& a, const system_account& b) {
-    return a.name == b.name && (!a.name.empty() || a.number == b.number);
-}
-
 std::optional<unsigned> mask_of(const acl_entries& list) {
     const auto mask = std::ranges::find(list, acl_tag::mask, &acl_entry::tag);
     return mask == list.end() ? std::nullopt : std::optional<unsigned>(mask->rights);
@@ -45,7 +43,8 @@ grants grants_of(const path_rights& of) {
 std::optional<unsigned> rights_in(const grants& all, const grant& one) {
     std::optional<unsigned> rights;
     for (const grant& other : all)
-        if (other.is_user == one.is_user && (!other.who || !one.who || is_same(*other.who, *one.who)))
+        if (other.is_user == one.is_user &&
+            (!other.who || !one.who || lockstep::folder::is_same_account(*other.who, *one.who)))
             rights = rights.value_or(0) | other.rights;
     return rights;
 }
@@ -87,7 +86,7 @@ unsigned rights_gained(const path_rights& next, const path_rights& old) {
 bool has_new_reader_as_owner(const path_rights& next, const path_rights& old) {
     if (!next.metadata.owner || !old.metadata.owner) return false;
     const auto& [user, group] = *next.metadata.owner;
-    if (user.number == 0 || is_same(user, old.metadata.owner->user)) return false;
+    if (user.number == 0 || lockstep::folder::is_same_account(user, old.metadata.owner->user)) return false;
     const grants all = grants_of(old);
     const unsigned as_member = rights_in(all, {false, group}).value_or(old.mode & others_bits);
     return (rights_in(all, {true, user}).value_or(as_member) & may_read) == 0;

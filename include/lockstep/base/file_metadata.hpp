@@ -24,7 +24,8 @@ enum class account_kind : std::uint8_t { user, group };
 /// A user or a group.
 struct system_account {
     std::uint32_t number = 0;
-    std::string name{};  ///< empty if it has none, and in all calls of a file system
+    /// Empty if it has none, and in all calls of a file system. In the replicated tree, see also folder::has_name().
+    std::string name{};
     friend auto operator<=>(const system_account&, const system_account&) = default;
 };
 

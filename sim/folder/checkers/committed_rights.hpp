@@ -4,11 +4,13 @@
 #include <sim/disk/accounts.hpp>
 #include <sim/disk/inode_rights.hpp>
 
+#include <lockstep/folder/tree/metadata.hpp>
+
 namespace lockstep::sim {
 
 /// Machines have different numbers for the named accounts, but only `late_account` is ever sent without its name.
 inline std::uint32_t meant_by(const system_account& a) {
-    const bool lacks_name = a.name.empty() && a.number - first_named_account < named_accounts;
+    const bool lacks_name = !folder::has_name(a) && a.number - first_named_account < named_accounts;
     return lacks_name ? late_account : account_called(a.name).value_or(a.number);
 }
 

@@ -60,7 +60,7 @@ public:
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
         if (recovered.state.is_disk_current) context_.current_until = sync::scan_queue::background;
         sync::detail::torn_files torn(recovered.state);
-        tracker_.start(session, std::move(recovered.state.synced), std::move(torn), std::move(recovered.state.owed));
+        tracker_.start(session, std::move(recovered.state.synced), std::move(torn));
         ignore_.start(std::move(ignore_rules), [this] { turn_soon(); });
         for (auto& item : recovered.displaced) displaced_.add(std::move(item), /*generation=*/0, /*asked=*/true);
         committed_.for_each([&](const folder::entry& e) {
@@ -560,7 +560,10 @@ private:
     void changed(entry_id id, log_index index, node_id author = no_node) {
         tracker_.set_holds_ignored(id, false);
         tracker_.gone_everywhere().forget(id);
-        if (const folder::entry* const e = committed_.find(id)) ignore_.changed(*e);
+        if (const folder::entry* const e = committed_.find(id)) {
+            ignore_.changed(*e);
+            reader_.note_bare_numbers(*e);
+        }
         writer_.add(id, index, author);
         names_.changed(id, committed_.find(id), tracker_.session().node, context_.now());
     }

@@ -286,7 +286,7 @@ private:
 
     bool has_mirror() const noexcept { return phase_ == folder_phase::recovering || replicates(); }
     bool replicates() const noexcept { return phase_ == folder_phase::replicating; }
-    folder::metadata_scope metadata() const { return {options_.owners, options_.xattrs}; }
+    folder::metadata_scope metadata() const { return {options_.owners, options_.xattrs, options_.id}; }
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
     void name_unsent_files() {

@@ -5,6 +5,7 @@
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/config.hpp>
 #include <lockstep/base/file_metadata.hpp>
+#include <lockstep/base/ids.hpp>
 #include <lockstep/base/shared_record.hpp>
 
 #include <array>
@@ -48,6 +49,7 @@ private:
 struct metadata_scope {
     owner_matching owners = owner_matching::off;
     bool xattrs = false;
+    node_id self{};  ///< the sender of this node's bare numbers
 
     bool has_owners() const noexcept { return owners != owner_matching::off; }
     metadata_parts parts() const noexcept {
@@ -87,7 +89,19 @@ inline byte_buffer encode_metadata(const file_metadata& value) {
     return bytes;
 }
 
-inline std::string account_text(const system_account& a) { return a.name.empty() ? std::to_string(a.number) : a.name; }
+/// An account that `sender` sends without a name. Only there does the number mean somebody, so only that node may add the
+/// name later. The sender takes the place of the name, as in "1005:3", because nodes of 0.6 must be able to store it.
+inline system_account bare_number(std::uint32_t number, node_id sender) {
+    return {number, std::to_string(number) + ":" + std::to_string(sender.value)};
+}
+/// False for a bare number, with or without its sender. No name has a colon, since that separates the fields of `passwd`.
+inline bool has_name(const system_account& a) noexcept { return !a.name.empty() && !a.name.contains(':'); }
+/// Compares the names, since the numbers may be those of two machines. Of bare numbers, the senders do not count.
+inline bool is_same_account(const system_account& a, const system_account& b) noexcept {
+    return has_name(a) || has_name(b) ? a.name == b.name : a.number == b.number;
+}
+
+inline std::string account_text(const system_account& a) { return has_name(a) ? a.name : std::to_string(a.number); }
 /// Such as "alice:staff".
 inline std::string owner_text(const file_owner& o) { return account_text(o.user) + ":" + account_text(o.group); }
 

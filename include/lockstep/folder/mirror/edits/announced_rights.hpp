@@ -60,7 +60,7 @@ private:
         for_each_account(real, [&](account_kind kind, const system_account& who) { missing.insert({kind, who}); });
         for_each_account(named, [&](account_kind kind, const system_account& who) {
             std::erase_if(missing, [&](const missing_account& m) {
-                return m.kind == kind && m.who.name == who.name && (!who.name.empty() || m.who.number == who.number);
+                return m.kind == kind && folder::is_same_account(m.who, who);
             });
         });
         return missing;

@@ -109,6 +109,17 @@ inline void merge_with_origin(finding& found, const local_record& origin) {
     found.metadata.named = std::move(named);
 }
 
+inline acl_entries passed_on(const acl_entries& list) {
+    return without_tags(list, {acl_tag::owner, acl_tag::mask, acl_tag::others});
+}
+
+inline bool has_acl_from(const local_record& parent, const file_metadata& seen) {
+    if (!seen.acls || !parent.seen->acls || !parent.metadata->acls) return false;
+    const acl_entries& defaults = parent.seen->acls->defaults;
+    return has_mask(defaults) && has_mask(parent.metadata->acls->defaults) &&
+           passed_on(seen.acls->access) == passed_on(defaults);
+}
+
 /// Gives a new path what it would have inherited from the committed rights of `parent`. The bits for others stay as they
 /// are, since nothing tells which of them its creator has asked for. Precondition: `parent.fit`.
 inline void merge_with_parent(finding& found, const local_record& parent) {
@@ -117,18 +128,33 @@ inline void merge_with_parent(finding& found, const local_record& parent) {
     const file_acls &before = *parent.seen->acls, &committed = *parent.metadata->acls;
     file_metadata named = *found.metadata.named;
     if (before.setgid) take_real_account(account_kind::group, named.owner->group, parent);
-    if (named.acls && has_mask(before.defaults) && has_mask(committed.defaults)) {
-        const auto passed_on = [](const acl_entries& list) {
-            return without_tags(list, {acl_tag::owner, acl_tag::mask, acl_tag::others});
-        };
-        if (passed_on(seen.acls->access) == passed_on(before.defaults)) {
-            named.acls->access = passed_on(committed.defaults);
-            named.acls->access.push_back(seen.acls->access.back());  // the mask
-            found.metadata.mode = mode_with(found.mode(), entries_below_owner(found.mode(), named.acls->access));
-        }
-        if (seen.acls->defaults == before.defaults) named.acls->defaults = committed.defaults;
+    if (has_acl_from(parent, seen)) {
+        named.acls->access = passed_on(committed.defaults);
+        named.acls->access.push_back(seen.acls->access.back());  // the mask
+        found.metadata.mode = mode_with(found.mode(), entries_below_owner(found.mode(), named.acls->access));
     }
+    if (seen.acls && has_mask(before.defaults) && has_mask(committed.defaults) &&
+        seen.acls->defaults == before.defaults)
+        named.acls->defaults = committed.defaults;
     found.metadata.named = std::move(named);
+}
+
+/// Rewrites `found` for a new file that a save has put in the place of `old`. Its program may have copied some rights from
+/// `old`, and left others as they were inherited. Precondition: `old.fit` and `parent.fit`.
+inline void merge_saved_file(finding& found, const local_record& old, const local_record& parent) {
+    const file_metadata& seen = *found.metadata.seen;
+    file_owner owner = *found.metadata.named->owner;
+    take_real_account(account_kind::user, owner.user, old);
+    take_real_account(account_kind::group, owner.group, old);
+    if (owner.group == found.metadata.named->owner->group && parent.seen->acls && parent.seen->acls->setgid)
+        take_real_account(account_kind::group, owner.group, parent);
+    if (has_acl_from(parent, seen) && seen.acls != old.seen->acls) merge_with_parent(found, parent);
+    else merge_with_origin(found, old);
+    found.metadata.named = found.metadata.named->with(owner_part, {.owner = std::move(owner)});
+    rights_fit both = *old.fit;
+    both.missing.insert(parent.fit->missing.begin(), parent.fit->missing.end());
+    found.metadata.fit = shared_fit(std::move(both));
+    found.metadata.needs_fit = true;
 }
 
 /// The origin of a file or link as `cp -a` or `ln` makes it: a fitted one with the same bytes, time and rights. Nothing if
@@ -197,7 +223,11 @@ inline std::optional<finding> with_real_rights(const finding& found, const local
     if (other) old = other;
 
     finding real = found;
-    if (old && old->fit) {
+    const bool is_saved = old && old->fit && found.metadata.seen->owner && !same_inode(old->disk, found.disk);
+    const known_record parent = is_saved ? local.find_path(split_path(found.path).parent) : std::nullopt;
+    if (parent && parent->fit) {
+        merge_saved_file(real, *old, *parent);
+    } else if (old && old->fit) {
         merge_with_origin(real, *old);
         real.metadata.fit = old->fit;
         real.metadata.needs_fit = other || found.disk.mode != old->disk.mode ||

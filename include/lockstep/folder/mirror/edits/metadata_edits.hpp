@@ -48,14 +48,12 @@ inline void add_metadata(folder::command& command, local_record& record, const l
     if (has_new_mode && !found.yields) changes.sets |= acls_part & source.seen->known() & found.seen->known();
     record.metadata = source.metadata;
     record.seen = source.seen;
-    record.owes_names = source.owes_names;
     take_as_seen(record, found);
     record.fit = found.fit;
     record.has_outdated_rights = found.fit && (found.needs_fit || record.has_outdated_rights);
     const bool is_link = old.type == folder::entry_type::symlink;
     if (is_link && !record.metadata) record.metadata = found.named;
     record.metadata = folder::edited(record.metadata, command.mode, changes, *found.named);
-    record.owes_names |= !bare_accounts_of(found.named->only(changes.sets | changes.offers), found.fit).empty();
     if (moved) {
         // For a part that the cluster does not know, the file would otherwise get the value of the replaced one.
         record.metadata = record.metadata->with(old.metadata->known() & ~record.metadata->known(), *found.named);
@@ -63,7 +61,7 @@ inline void add_metadata(folder::command& command, local_record& record, const l
     }
 
     const bool sets_mode = has_new_mode || (changes.sets & acls_part) != 0;
-    if (found.sends_late_names && !moved) changes.sets |= add_late_names(record, *found.named);
+    if (found.sends_late_names && !moved) changes.sets |= add_late_names(*found.sends_late_names, record, *found.named);
     if (!changes.empty()) command.sets_mode = sets_mode;
     if (!changes.empty() || command.what == folder::operation::write) command.metadata = record.metadata;
     // No call syncs the owner of a link. With an unknown owner in its record, the writer makes the link anew.

@@ -36,7 +36,8 @@ public:
         : fs_(fs), how_(how), wait_(wait) {}
 
     /// Adds the names. A node that matches numbers sends them too, for the nodes that match names.
-    named_metadata for_cluster(file_metadata on_disk) {
+    /// A number without a name gets its `sender`, if there is one.
+    named_metadata for_cluster(file_metadata on_disk, node_id sender = no_node) {
         named_metadata named{std::move(on_disk)};
         named.value.oversized.clear();
         named.value.change_accounts([&](account_kind kind, system_account& a) {
@@ -44,6 +45,9 @@ public:
             if (answer == named_.end()) answer = named_.emplace(std::pair(kind, a), with_name(kind, a)).first;
             if (answer->second) a = *answer->second;
             else named.unanswered.insert({kind, a.number});
+            // Where numbers are matched, one that is known to have no name means the same account on all nodes.
+            const bool is_final = answer->second && how_ == owner_matching::numbers;
+            if (is_bare(a) && !is_final && sender != no_node) a = folder::bare_number(a.number, sender);
         });
         return named;
     }
@@ -78,9 +82,9 @@ private:
 
     result<system_account> match(account_kind kind, const system_account& wanted) {
         if (how_ == owner_matching::numbers || wanted.number == 0) return system_account{wanted.number};
-        const auto found = wanted.name.empty() ? with_name(kind, wanted) : look_up(fs_, kind, {0, wanted.name}, wait_);
+        const auto found = is_bare(wanted) ? with_name(kind, wanted) : look_up(fs_, kind, {0, wanted.name}, wait_);
         if (!found) return found.error();
-        const bool is_stranger = found->number == 0 || found->name.empty() != wanted.name.empty();
+        const bool is_stranger = found->number == 0 || found->name.empty() != is_bare(wanted);
         if (is_stranger) return make_error_code(errc::unknown_account);
         return system_account{found->number};
     }

@@ -3,11 +3,8 @@
 
 #include <lockstep/folder/mirror/local/local_record.hpp>
 
-#include <algorithm>
 #include <compare>
-#include <cstddef>
 #include <cstdint>
-#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -37,30 +34,29 @@ void for_each_account(const file_metadata& value, Visit visit) {
             if (e.has_account()) visit(e.tag == acl_tag::user ? account_kind::user : account_kind::group, e.who);
 }
 
-/// Root needs no name. A number that `fit` misses is another machine's, so it does not count.
-inline bare_accounts bare_accounts_of(const file_metadata& value, const shared_fit& fit = {}) {
+/// Root needs no name.
+inline bool is_bare(const system_account& a) noexcept { return a.number != 0 && !folder::has_name(a); }
+
+inline bool is_sent_bare_by(node_id sender, const system_account& a) {
+    return is_bare(a) && a == folder::bare_number(a.number, sender);
+}
+
+/// The numbers for which `sender` must still send names.
+inline bare_accounts owed_by(node_id sender, const file_metadata& value) {
     bare_accounts all;
     for_each_account(value, [&](account_kind kind, const system_account& a) {
-        if (a.name.empty() && a.number != 0 && !fit.misses(kind, a)) all.insert({kind, a.number});
+        if (is_sent_bare_by(sender, a)) all.insert({kind, a.number});
     });
     return all;
 }
 
-/// The numbers for which this node must still send names. The record of a link lacks its metadata between a chown and the
-/// step that makes the link anew.
-inline bare_accounts owed_by(const local_record& record) {
-    if (!record.owes_names) return {};
-    return bare_accounts_of(record.metadata ? *record.metadata : *record.seen, record.fit);
-}
-
-/// Gives the bare accounts of `record` the names that their numbers have in `named`. Returns the parts that change.
-inline metadata_parts add_late_names(local_record& record, const file_metadata& named) {
-    if (!record.owes_names) return 0;
+/// Gives the bare numbers of `sender` the names that they have in `named`. Returns the parts of `record` that change.
+inline metadata_parts add_late_names(node_id sender, local_record& record, const file_metadata& named) {
     file_metadata value = *record.metadata;
     value.change_accounts([&](account_kind kind, system_account& bare) {
-        if (record.fit.misses(kind, bare)) return;
+        if (!is_sent_bare_by(sender, bare)) return;
         for_each_account(named, [&](account_kind other_kind, const system_account& other) {
-            if (bare.name.empty() && other_kind == kind && other.number == bare.number) bare = other;
+            if (other_kind == kind && other.number == bare.number && folder::has_name(other)) bare = other;
         });
     });
     const metadata_parts changed = value.differences(*record.metadata);
@@ -70,44 +66,10 @@ inline metadata_parts add_late_names(local_record& record, const file_metadata& 
     return changed;
 }
 
-inline bool has_late_names(const local_record& record, const file_metadata& named) {
-    if (!record.owes_names) return false;
+inline bool has_late_names(node_id sender, const local_record& record, const file_metadata& named) {
+    if (owed_by(sender, *record.metadata).empty()) return false;
     local_record copy = record;
-    return add_late_names(copy, named) != 0;
+    return add_late_names(sender, copy, named) != 0;
 }
-
-/// Whether the record keeps `owes_names` when it gets committed metadata. Another node may have sent other numbers.
-inline bool still_owes_names(const local_record& record, const file_metadata& committed) {
-    if (!record.owes_names) return false;
-    const bare_accounts bare = bare_accounts_of(committed, record.fit);
-    return !bare.empty() && std::ranges::includes(owed_by(record), bare);
-}
-
-/// The names that this node owes for entries without a local record. The node may yet write such an entry as a new file:
-/// a conflict copy, or a removed file that another node has edited meanwhile.
-class owed_names {
-public:
-    static constexpr std::size_t entries_max = 4096;
-
-    /// `source` is the last record of the entry, or that of a conflict copy's original.
-    void note(entry_id entry, const local_record& source) {
-        bare_accounts owed = owed_by(source);
-        by_entry_.erase(entry);
-        if (owed.empty()) return;
-        if (by_entry_.size() == entries_max) by_entry_.erase(by_entry_.begin());
-        by_entry_.emplace(entry, std::move(owed));
-    }
-
-    /// Like still_owes_names(), for the first record of a file that the node writes.
-    bool covers(const local_record& fresh) const {
-        const auto owed = by_entry_.find(fresh.id);
-        if (owed == by_entry_.end()) return false;
-        const bare_accounts bare = bare_accounts_of(*fresh.metadata);
-        return !bare.empty() && std::ranges::includes(owed->second, bare);
-    }
-
-private:
-    std::map<entry_id, bare_accounts> by_entry_;
-};
 
 }  // namespace lockstep::sync

@@ -4,7 +4,6 @@
 
 #include <lockstep/base/config.hpp>
 #include <lockstep/base/record_list.hpp>
-#include <lockstep/folder/mirror/local/bare_accounts.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/tree/command.hpp>
 
@@ -115,7 +114,6 @@ struct journal_state {
     bool rebooted = false;              ///< a power failure may have undone all that was not fsynced
     bool was_cut = false;  ///< the node had not stopped cleanly before a boot, and may not have read all changes since
     bool is_disk_current = false;  ///< a clean stop proves that no volume is older than its records
-    owed_names owed{};             ///< for the files that committed proposals have left without a record
 };
 
 inline bool is_taken(const journal_state& state, const intent_record& intent) {

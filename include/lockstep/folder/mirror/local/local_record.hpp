@@ -46,9 +46,6 @@ struct local_record : folder::local_entry {
     /// The stat result has survived a boot, but nobody has read the file since. A power failure can keep the bytes of a
     /// write and lose its timestamps, so the file is read before it is replaced (folder/spares/boot_check.hpp).
     bool unverified = false;
-    /// This node has sent an account of `metadata` without a name, and sends the name once it has one. Other nodes must
-    /// not do that, since the number may mean somebody else there.
-    bool owes_names = false;
     /// Set if this machine lacks accounts of `metadata`. Then `mode` and `metadata` are still as in the cluster, while
     /// `disk.mode` and `seen` have the stand-ins and the narrowed rights.
     shared_fit fit{};

@@ -68,7 +68,7 @@ inline acl_entries entries_below_owner(std::uint32_t mode, acl_entries access) {
 
 /// Whether two entries are for the same account. Their numbers may be those of two machines.
 inline bool is_same_subject(const acl_entry& a, const acl_entry& b) noexcept {
-    return a.tag == b.tag && a.who.name == b.who.name && (!a.who.name.empty() || a.who.number == b.who.number);
+    return a.tag == b.tag && folder::is_same_account(a.who, b.who);
 }
 
 /// An ACL can have an account twice: by its name, and by the bare number that it had on a machine that lacked the name.

@@ -25,8 +25,7 @@ public:
     packed_record(const local_record& r, folder::shared_entry candidate, folder::recent_metadata& recent)
         : held_(r.held), local_bits_(static_cast<std::uint8_t>(r.local_bits)), parked_(r.parked),
           stamps_trusted_(r.stamps_trusted), doubted_(r.doubted), maybe_open_(r.maybe_open), subvolume_(r.subvolume),
-          suspect_(r.suspect), unverified_(r.unverified), owes_names_(r.owes_names),
-          has_outdated_rights_(r.has_outdated_rights),
+          suspect_(r.suspect), unverified_(r.unverified), has_outdated_rights_(r.has_outdated_rights),
           entry_(candidate && holds(r, *candidate) ? std::move(candidate) : make_record(entry_of(r, recent))),
           disk_(r.disk), listed_ns_(r.listed_ns), volume_(r.volume), seen_(recent.share(r.seen)), fit_(r.fit) {}
 
@@ -45,7 +44,6 @@ public:
                 suspect_,
                 seen_,
                 unverified_,
-                owes_names_,
                 fit_,
                 local_bits_};
     }
@@ -75,7 +73,6 @@ private:
     bool subvolume_ : 1;
     bool suspect_ : 1;
     bool unverified_ : 1;
-    bool owes_names_ : 1;
     bool has_outdated_rights_ : 1;
     folder::shared_entry entry_;
     file_status disk_;

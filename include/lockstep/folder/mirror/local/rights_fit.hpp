@@ -52,7 +52,8 @@ inline constexpr std::string_view stand_in_reason = "this machine has no match f
 
 /// For `status` and `why`.
 inline std::string explain(const rights_fit& fit) {
-    const bool has_number = std::ranges::any_of(fit.missing, [](const auto& one) { return one.who.name.empty(); });
+    const bool has_number =
+        std::ranges::any_of(fit.missing, [](const auto& one) { return !folder::has_name(one.who); });
     return std::string(stand_in_reason) + accounts_text(fit.missing) + ", so the path has other rights here" +
            (has_number ? " (a number without a name matches only where it has no name either)" : "");
 }

@@ -93,7 +93,8 @@ struct found_metadata {
     bool yields = false;              ///< no difference is an edit, as on a reader
     bool needs_scan = false;     ///< the entry has moved, so `offers` is not known, and a failed read is not reported
     bare_accounts unanswered{};  ///< those of `named` whose look-up has failed, or still runs
-    bool sends_late_names = false;  ///< the edit may add names that an earlier one lacked (scan/account_watch.hpp)
+    /// This node's id, if the edit may add names to the bare numbers that it has sent (scan/account_watch.hpp).
+    std::optional<node_id> sends_late_names{};
 
     // The edit tracker sets these for a path that lacks accounts here (fitted_edits.hpp).
     shared_fit fit{};

@@ -4,7 +4,8 @@
 //                    the bare number, since other paths depend on them.
 //   "no such number" The edit goes with the bare number. That is also what an outage of sssd looks like.
 //
-// A bare number is never final: the node sends the name as soon as it has one.
+// A bare number carries the id of its sender. That node finds it in the committed tree, and sends the name as soon as it
+// has one.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -60,9 +61,9 @@ public:
     /// caught up just now, and the cluster must still have what it was sent.
     bool may_send_late_names(const sync::finding& found, const sync::local_record& known) {
         if (found.what == kind::moved || found.metadata.yields) return false;
-        if (!sync::has_late_names(known, *found.metadata.named)) return false;
+        if (!sync::has_late_names(self(), known, *found.metadata.named)) return false;
         const folder::entry* const e = context_.committed.find(known.id);
-        if (!e || (e->metadata->differences(*known.metadata) & account_parts) != 0) return false;
+        if (!e || (context_.rights.metadata.outdated(known.metadata, e->metadata) & account_parts) != 0) return false;
         if (context_.now() >= current_until_) return false;
         if (context_.now() + current_for / 2 >= current_until_ && !std::exchange(renews_, true))
             context_.rt.post(alive_.guard([this] { catch_up([this](bool) { renews_ = false; }); }));
@@ -70,12 +71,10 @@ public:
         return true;
     }
 
-    /// Call when the edit tracker has taken a finding.
-    void note_owed(const sync::finding& found) {
-        if (sync::bare_accounts_of(*found.metadata.named).empty()) return;
-        const sync::known_record record = local_.find_path(found.path);
-        if (!record || !record->owes_names) return;
-        for (const sync::bare_account& account : sync::bare_accounts_of(*found.metadata.named))
+    /// Call with each committed entry that has changed.
+    void note_owed(const folder::entry& e) {
+        if (!context_.rights.metadata.has_owners()) return;
+        for (const sync::bare_account& account : sync::owed_by(self(), *e.metadata))
             if (owed_.insert(account).second) ask_soon();
     }
 
@@ -89,9 +88,7 @@ public:
     /// Call between two scans.
     void turn() {
         if (!context_.rights.metadata.has_owners()) return;
-        if (!std::exchange(has_read_records_, true)) read_records();
-        for (const sync::bare_account& account : context_.tracker.take_newly_owed())
-            if (owed_.insert(account).second) ask_soon();
+        if (!std::exchange(has_read_tree_, true)) read_tree();
         if (next_due() <= context_.now()) ask();
     }
 
@@ -154,8 +151,10 @@ private:
             if (why == sync::skip_reason::awaits_account) visit(path);
     }
 
-    void read_records() {
-        local_.for_each([this](const sync::local_record& record) { owed_.merge(sync::owed_by(record)); });
+    node_id self() const { return context_.rights.metadata.self; }
+
+    void read_tree() {
+        context_.committed.for_each([this](const folder::entry& e) { note_owed(e); });
         if (!owed_.empty()) barrier_begins();
     }
 
@@ -231,13 +230,13 @@ private:
         }));
     }
 
-    /// An account stays owed until no record has its bare number.
+    /// An account stays owed until no committed entry has its bare number.
     void scan_paths_of(const sync::bare_accounts& named) {
         for (const sync::bare_account& account : named) owed_.erase(account);
-        local_.for_each([&](const sync::local_record& record) {
-            sync::bare_accounts owed = sync::owed_by(record);
+        context_.committed.for_each([&](const folder::entry& e) {
+            sync::bare_accounts owed = sync::owed_by(self(), *e.metadata);
             const bool has_name = std::ranges::any_of(owed, [&](const auto& one) { return named.contains(one); });
-            if (const auto path = has_name ? local_.path_of(record.id) : std::nullopt) scan(*path);
+            if (const auto path = has_name ? local_.path_of(e.id) : std::nullopt) scan(*path);
             owed_.merge(owed);
         });
     }
@@ -261,7 +260,7 @@ private:
     std::map<sync::bare_account, bool> awaited_;  ///< without an answer; true once the look-up counts as failed
     sync::bare_accounts owed_;                    ///< sent without a name
     sync::bare_account last_owed_;                ///< the latest that was asked for
-    bool has_read_records_ = false;
+    bool has_read_tree_ = false;
 
     bool is_asking_ = false;
     time_point due_ = never;

@@ -138,6 +138,9 @@ public:
         accounts_.barrier_begins();
     }
 
+    /// Call with each committed entry that has changed.
+    void note_bare_numbers(const folder::entry& e) { accounts_.note_owed(e); }
+
     /// Whether a file in the directory at `path` is being read, or will be scanned because of a change.
     bool has_changes_in(const std::string& path) const {
         return queue_.has_changes_in(path) || tracker_.waits_to_scan_in(path) || large_.any_read_in(path) ||
@@ -622,9 +625,9 @@ private:
             large_.overtake(found.path);
             return context_.rights_log.recognised(found);
         }
-        found.metadata.sends_late_names = known && accounts_.may_send_late_names(found, *known);
+        if (known && accounts_.may_send_late_names(found, *known))
+            found.metadata.sends_late_names = context_.rights.metadata.self;
         tracker_.find(found, generation, committed_);
-        accounts_.note_owed(found);
     }
 
     /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A

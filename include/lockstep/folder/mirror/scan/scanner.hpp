@@ -390,7 +390,8 @@ private:
         }
         if (read) {
             if (!is_told && found.metadata.seen &&
-                (found.metadata.seen != known->seen || has_late_names(*known, *found.metadata.named)))
+                (found.metadata.seen != known->seen ||
+                 has_late_names(request_.rights.metadata.self, *known, *found.metadata.named)))
                 out_.findings.push_back(std::move(found));
             return;
         }

@@ -66,8 +66,6 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
             const bool gets_accounts = (scope.outdated(local->metadata, record.metadata) & ~xattrs_part) != 0;
             record.local_bits = gets_accounts ? 0 : sync::lasting_local_bits(*local, record.mode);
         }
-        record.owes_names =
-            local ? sync::still_owes_names(*local, *record.metadata) : tracker.owes_names_of_new(record);
         const bool writes =
             step.what == planned_kind::write_content ||
             (step.what == planned_kind::set_attributes && local && needs_new_inode(*local, record, scope));

@@ -89,9 +89,8 @@ private:
 
     result<fitted_rights> fit(const local_record& record, metadata_parts parts, disk_outcome& outcome) {
         // A number that this node has sent means this machine's account, even if that has got a name meanwhile.
-        const bare_accounts own = owed_by(record);
         const auto match = [&, in_book = matches_of(accounts_)](account_kind kind, const system_account& who) {
-            if (who.name.empty() && own.contains({kind, who.number})) return result<system_account>(who);
+            if (is_sent_bare_by(scope_.self, who)) return result<system_account>(system_account{who.number});
             auto found = in_book(kind, who);
             if (!found && found.error() != errc::unknown_account) outcome.account = accounts_.failed_at();
             return found;

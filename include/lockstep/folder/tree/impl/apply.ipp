@@ -397,7 +397,12 @@ private:
     static bool may_merge(const entry& a, const entry& b) {
         if (a.type != b.type || a.hash != b.hash || a.size != b.size) return false;
         if (a.type == entry_type::symlink || !have_two_users(a, b)) return true;
-        const bool has_one_group = account_text(a.metadata->owner->group) == account_text(b.metadata->owner->group);
+        // As for users, the sender of a bare number counts, because nodes of 0.6 take it for a name.
+        const auto group_of = [](const entry& e) {
+            const system_account& group = e.metadata->owner->group;
+            return group.name.empty() ? std::to_string(group.number) : group.name;
+        };
+        const bool has_one_group = group_of(a) == group_of(b);
         return (a.mode & b.mode & (has_one_group ? 0044u : 0004u)) != 0;
     }
 

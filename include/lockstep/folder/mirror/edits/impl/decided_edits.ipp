@@ -51,10 +51,8 @@ LOCKSTEP_DECL void edit_tracker::take_outcome(log_index index, const folder::com
         if (outcome.kind == kind::invalid) skip_refused(proposal.saved_file);
         return;
     }
-    if (outcome.kind == kind::conflict_copy && command.what == operation::write) {
+    if (outcome.kind == kind::conflict_copy && command.what == operation::write)
         bases_.lost(command.entry, outcome.entry);
-        if (const known_record edited = local_.find(command.entry); edited) owed_.note(outcome.entry, *edited);
-    }
     const bool changes_bytes = command.what == operation::write || command.what == operation::remove;
     if (changes_bytes && outcome.kind != kind::conflict_copy && outcome.kind != kind::refused)
         bases_.forget(command.entry);
@@ -252,7 +250,6 @@ LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
     bases_.forget(record.id);
     const known_record old = local_.find(record.id);
     if (!old || old->disk != record.disk) drifted_.erase(record.id);
-    if (!old) newly_owed_.merge(owed_by(record));
     local_record now = record;
     now.listed_ns = old ? old->listed_ns : 0;  // `record.listed_ns` dates from planning and may be outdated
     if (old && old->type == folder::entry_type::directory && old->mode != now.mode) {

@@ -116,7 +116,7 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     append_le(to, r.placement_version.value);
     // Both flags together mean `unverified`.
     const bool is_trusted = r.stamps_trusted && !r.doubted, is_doubted = r.doubted || r.unverified;
-    const int metadata_flags = r.metadata || r.seen ? 16 | (r.owes_names ? 32 : 0) : 0;
+    const int metadata_flags = r.metadata || r.seen ? 16 : 0;
     const int fit_flags = r.fit ? 64 | (r.has_outdated_rights ? 128 : 0) : 0;
     append_le(to, static_cast<std::uint8_t>((r.parked ? 1 : 0) | (is_trusted ? 2 : 0) | (is_doubted ? 4 : 0) |
                                             (version >= 4 && is_subvolume(r) ? 8 : 0) | metadata_flags | fit_flags));
@@ -172,8 +172,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
         r.local_bits = from.number<std::uint8_t>();
     }
     if (more_flags > 3 || r.local_bits > 077 || has_accounts(r) != ((more_flags & 2) != 0)) from.fail();
-    r.owes_names = (flags & 32) != 0;
-    if (r.owes_names && (flags & 16) == 0) from.fail();
+    if ((flags & 32) != 0 && (flags & 16) == 0) from.fail();  // only 0.6 wrote flag 32, which is ignored
     if ((flags & 64) != 0) r.fit = read_fit(from);
     r.has_outdated_rights = (flags & 128) != 0;
     if ((flags & 16) == 0) return r;
