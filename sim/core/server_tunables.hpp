@@ -23,8 +23,9 @@ struct server_tunables {
     std::uint64_t slow_lookups = 0;                       ///< likewise
     std::uint64_t disks_without_xattrs = 0;
     duration vanish_after{};  ///< for so long, the machines of `late_accounts` still have the account
-    bool local_accounts =
-        false;  ///< without `owners`: the disks tell a node of groups and ACLs, so that it narrows modes
+    duration edits_apart{};   ///< if not 0: an edit is committed within this time, before the next one of its path
+    /// Without `owners`: the disks tell a node of groups and ACLs, so that it narrows modes.
+    bool local_accounts = false;
 
     bool any() const noexcept { return owners != 0 || xattrs != 0; }
     bool has_stand_ins() const noexcept { return (late_accounts != 0 || slow_lookups != 0) && !by_number; }

@@ -20,6 +20,8 @@ struct known_account {
 };
 inline constexpr std::uint32_t first_named_account = 1001, named_accounts = 3;
 inline constexpr std::uint32_t refused_account = 1002, late_account = 1003, nameless_account = 4000;
+/// What a node that runs as root writes in place of a missing account.
+inline constexpr std::uint32_t stand_in_account = 65533;
 inline constexpr known_account known_accounts[] = {{0, "root"},
                                                    {first_named_account, "ann"},
                                                    {refused_account, "bob"},

@@ -197,7 +197,6 @@ private:
         for (const node_id id : data_nodes()) {
             const auto& feed = users_on(id).feed;
             if (!feed || ignores_case(id)) continue;
-            if (!of_.trees.narrowed().empty()) continue;  // the feed has the cluster's modes
             if (!feed->listing().equals(disk_of(id), run_type::root_path))
                 return "a listing from the feed differs from the disk";
         }
@@ -248,7 +247,7 @@ private:
         const auto present = std::ranges::to<std::set<node_id>>(nodes_with_files());
         std::string what = of_.trees.difference(present);
         for (const node_id id : present)
-            if (what.empty()) what = of_.rights.difference_on(id, of_.trees.narrowed());
+            if (what.empty()) what = of_.rights.difference_on(id);
         return what.empty() ? of_.trees.temporary_name(present) : what;
     }
 

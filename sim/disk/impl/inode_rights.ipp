@@ -26,7 +26,7 @@ void change_classes(acl_entries& whole, std::uint32_t mode, Change change) {
 
 struct visitor {
     std::uint32_t user;
-    unsigned groups;  ///< one bit for each of known_accounts
+    unsigned groups;  ///< one bit for each of known_accounts, and the last for any other group, such as a stand-in
 
     bool is_in(std::uint32_t group) const {
         return (groups >> (std::ranges::find(known_accounts, group, &known_account::number) - known_accounts) & 1) != 0;
@@ -126,8 +126,10 @@ LOCKSTEP_DECL bool inode_rights::names(std::uint32_t account) const {
 LOCKSTEP_DECL bool inode_rights::is_within(const inode_rights& other) const {
     constexpr std::uint32_t nobody = 65534;  // stands in for root, who may do everything anyway
     if (*this == other) return true;
+    const bool has_fewer_bits = (mode & ~other.mode & 077) == 0 && (other.mode & ~mode & sticky_mode) == 0;
+    if (has_fewer_bits && metadata.access.empty() && metadata == other.metadata) return true;  // saves time
     for (const known_account& user : known_accounts) {
-        for (unsigned groups = 0; groups < 1u << std::size(known_accounts); ++groups) {
+        for (unsigned groups = 0; groups < 2u << std::size(known_accounts); ++groups) {
             const detail::visitor who{user.number == 0 ? nobody : user.number, groups};
             if ((detail::granted_to(who, *this) & ~detail::granted_to(who, other)) != 0) return false;
         }

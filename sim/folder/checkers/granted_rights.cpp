@@ -34,16 +34,6 @@ struct granted_rights::versions {
                 committed_rights(is_link ? 0777 : e.mode, *e.metadata), from};
     }
 
-    void add(log_index index, const folder::tree& after) {
-        after.for_each([&](const folder::entry& e) {
-            if (const folder::entry* const old = tree.find(e.id); old && *old == e) return;
-            entries_named[std::string(lasting_name(e.where.name))].insert(e.id);
-            of_entry[e.id].push_back(version_of(e, index));
-        });
-        tree = after;
-        last = index;
-    }
-
     /// The index of the oldest fitting version that no other had replaced by `since`.
     std::optional<log_index> find(const std::set<std::string>& names, log_index since, const auto& fits) {
         std::set<log_index> found;
@@ -79,7 +69,7 @@ public:
             if (known.names.contains(original)) known.names.insert(copy);
     }
 
-    std::string difference(const std::set<std::string>& narrowed) const {
+    std::string difference() const {
         std::string text;
         committed_.tree.for_each([&](const folder::entry& e) {
             const std::string path = *committed_.tree.path_of(e.id);
@@ -87,7 +77,6 @@ public:
             if (!inode || !text.empty() || !is_listed(path)) return;
             const inode_rights found = only_parts(parts_, inode->rights());
             const inode_rights wanted = only_parts(parts_, committed_.of_entry[e.id].back().rights);
-            if (narrowed.contains(path) && found.is_within(wanted)) return;
             // A group or ACL that stays on this node keeps its bits here. trees_equal compares whom the disks let in.
             const bool is_local = inode->metadata.group != 0 || !inode->metadata.access.empty();
             if (disk_.accounts.are_told && is_local && (found.mode & (wanted.mode | ~077u)) == wanted.mode) return;
@@ -160,7 +149,8 @@ private:
         if (known == inodes_.end() || !is_of_rights(how)) return;
         if (disk_.find(solo_path_).get() == &inode) judge_solo(inode);
         if (how == inode_change::lost_rights) return judge(inode, known->second, "after a power failure");
-        // No call changes rights only if they are as the node has just read them. So a user's call may mix with a step.
+        // Excuse: "The user's change may be lost, or mix with the other."
+        // No system call changes rights only if they are as the node has just read them.
         if (disk_.actor() == sim_disk::user || known->second.edited_at == world_.now())
             return edited(inode, known->second);
         known->second.edited_at.reset();
@@ -241,16 +231,20 @@ void granted_rights::watch(node_id id, sim_disk& disk, metadata_parts parts) {
 void granted_rights::applied(node_id id, log_index index, const folder::tree& after) {
     if (disks_.contains(id)) disks_.at(id)->applied(index);
     if (disks_.empty() || index <= versions_->last) return;
-    versions_->add(index, after);
-    after.for_each([&](const folder::entry& e) {
+    versions_->last = index;
+    diff(std::exchange(versions_->tree, after), after, [&](entry_id, const folder::entry*, const folder::entry* now) {
+        if (!now) return;
+        const folder::entry& e = *now;
+        versions_->entries_named[std::string(lasting_name(e.where.name))].insert(e.id);
+        versions_->of_entry[e.id].push_back(versions::version_of(e, index));
         const auto mark = e.placement_version == index ? folder::conflict_mark_of(e.where.name) : std::nullopt;
         if (mark && disks_.contains(mark->node))
             disks_.at(mark->node)->lost_conflict(folder::original_name(after, e.id), e.where.name);
     });
 }
 
-std::string granted_rights::difference_on(node_id id, const std::set<std::string>& narrowed) const {
-    return disks_.contains(id) ? disks_.at(id)->difference(narrowed) : "";
+std::string granted_rights::difference_on(node_id id) const {
+    return disks_.contains(id) ? disks_.at(id)->difference() : "";
 }
 
 }  // namespace lockstep::sim

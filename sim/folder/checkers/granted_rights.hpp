@@ -14,7 +14,6 @@
 
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 
 namespace lockstep::sim {
@@ -31,9 +30,8 @@ public:
     void watch(node_id id, sim_disk& disk, metadata_parts parts);
     /// Call whenever a node has applied a command.
     void applied(node_id id, log_index index, const folder::tree& after);
-    /// Describes a path of this node that lacks its committed rights. Empty if there is none. The paths in `narrowed`
-    /// need only stay within them.
-    std::string difference_on(node_id id, const std::set<std::string>& narrowed = {}) const;
+    /// Describes a path of this node that lacks its committed rights. Empty if there is none.
+    std::string difference_on(node_id id) const;
 
 private:
     struct versions;

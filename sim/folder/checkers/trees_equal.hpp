@@ -56,9 +56,6 @@ public:
     /// reports that its disk cannot have the committed name.
     std::function<std::string(node_id, const std::string& path)> committed_path;
 
-    /// Returns the paths whose modes may differ between the disks.
-    std::function<std::set<std::string>()> narrowed = [] { return std::set<std::string>(); };
-
     /// Returns the paths that a node holds, or none for the whole tree.
     std::function<std::vector<std::string>(node_id)> part_of = [](node_id) { return std::vector<std::string>(); };
 
@@ -143,10 +140,9 @@ private:
             const auto line = all.find(path);
             return line == all.end() ? std::string("nothing") : line->second;
         };
-        std::set<std::string> paths;
-        for (const auto& [path, line] : of_a) paths.insert(path);
-        for (const auto& [path, line] : of_b) paths.insert(path);
-        for (const auto& path : paths)
+        tree_lines both = of_a;
+        both.insert(of_b.begin(), of_b.end());
+        for (const auto& [path, line] : both)
             if (say(of_a, path) != say(of_b, path))
                 return "trees differ at " + path + ": node " + std::to_string(a.value) + " has " + say(of_a, path) +
                        ", node " + std::to_string(b.value) + " has " + say(of_b, path);
@@ -168,9 +164,7 @@ private:
     }
 
     void forget_narrowed_modes(tree_lines& lines) const {
-        std::set<std::string> paths = narrowed();
-        for (const auto& [path, chosen] : with_local_accounts()) paths.insert(path);
-        for (const std::string& path : paths) {
+        for (const auto& [path, chosen] : with_local_accounts()) {
             const auto line = lines.find("/" + path);
             const std::size_t at = line == lines.end() ? std::string::npos : line->second.find(" mode ");
             if (at != std::string::npos) line->second.erase(at, line->second.find(" size ") - at);

@@ -18,8 +18,12 @@ inline std::string_view take_field(std::string_view& text, char end = ':') {
 }
 
 inline std::optional<inode_rights> after_chown(inode_rights rights, std::string_view text) {
-    const auto user = account_called(take_field(text));
-    const auto group = account_called(text);
+    const auto chosen = [](std::string_view word, std::uint32_t old) {
+        return word.empty() ? std::optional(old) : account_called(word);
+    };
+    if (!text.contains(':')) return std::nullopt;
+    const auto user = chosen(take_field(text), rights.metadata.user);
+    const auto group = chosen(text, rights.metadata.group);
     if (!user || !group) return std::nullopt;
     rights.metadata.user = *user;
     rights.metadata.group = *group;
@@ -47,10 +51,10 @@ inline std::optional<acl_entry> parse_acl_entry(std::string_view text) {
 }
 
 /// Unless `added` is a mask, the new mask limits no entry.
-inline acl_entries with_acl_entry(acl_entries list, const acl_entry& added) {
+inline acl_entries with_acl_entry(acl_entries list, const acl_entry& added, bool is_removal) {
     std::erase_if(
         list, [&](const acl_entry& e) { return e.tag == acl_tag::mask || (e.tag == added.tag && e.who == added.who); });
-    list.push_back(added);
+    if (!is_removal) list.push_back(added);
     acl_entry mask{acl_tag::mask};
     for (const acl_entry& e : list)
         if (e.tag != acl_tag::owner && e.tag != acl_tag::others) mask.rights |= e.rights;
@@ -66,11 +70,16 @@ inline std::optional<inode_rights> after_setfacl(inode_rights rights, file_type 
         defaults.clear();
         return rights;
     }
+    const bool is_removal = text.starts_with('-');
+    if (is_removal) text.remove_prefix(1);
     const bool is_default = text.starts_with("d:");
-    const auto added = parse_acl_entry(text.substr(is_default ? 2 : 0));
-    if (!added || (is_default && type != file_type::directory)) return std::nullopt;
-    if (!is_default) rights.set_access_acl(with_acl_entry(rights.access_acl(), *added));
-    else defaults = with_acl_entry(defaults.empty() ? inode_rights{rights.mode}.access_acl() : defaults, *added);
+    const auto added = parse_acl_entry(std::string(text.substr(is_default ? 2 : 0)) + (is_removal ? ":---" : ""));
+    if (!added || (is_default && type != file_type::directory) || (is_removal && !added->has_account()))
+        return std::nullopt;
+    if (is_removal && (is_default ? defaults : rights.metadata.access).empty()) return rights;
+    if (is_default && defaults.empty()) defaults = inode_rights{rights.mode}.access_acl();
+    if (is_default) defaults = with_acl_entry(defaults, *added, is_removal);
+    else rights.set_access_acl(with_acl_entry(rights.access_acl(), *added, is_removal));
     return rights;
 }
 
