@@ -92,13 +92,15 @@ inline void merge_with_origin(finding& found, const local_record& origin) {
     limit_by_chmod(list, entries_below_owner(found.disk.mode, access_of(*found.metadata.seen)), old,
                    (origin.disk.mode & ~found.disk.mode) >> 6 & 7);
     // Whoever chooses another group sees the narrowed bits, and may well mean them: a `chmod` to those changes nothing.
-    if (named.owner && before.owner && named.owner->group.number != before.owner->group.number)
-        for (const acl_tag tag : {acl_tag::owning_group, acl_tag::others})
-            limit_entries(list, tag, rights_of(now, tag));
+    const bool has_new_group = named.owner && before.owner && named.owner->group.number != before.owner->group.number;
+    for (acl_entry& e : list)
+        if (has_new_group && !e.has_account()) e.rights = rights_of(now, e.tag);
     if (origin.type != folder::entry_type::symlink) found.metadata.mode = mode_with(found.mode(), list);
 
     if (knows_acls) {
         named.acls->access = has_mask(list) ? without_tags(list, {acl_tag::others}) : acl_entries();
+        // A chgrp leaves the ACL on the disk as it is. Unless it is sent, the new group gets the hidden bits.
+        if (has_new_group && named.acls->access != committed.acls->access) found.metadata.restores |= acls_part;
         named.acls->defaults =
             merged_acl(named.acls->defaults, before.acls->defaults, committed.acls->defaults, origin.fit->missing);
     }
