@@ -41,7 +41,7 @@ public:
     }
 
 private:
-    static constexpr int shares = 16, rounds = 5;
+    static constexpr int shares = 32, rounds = 5;
     static constexpr duration first_edits = 3s, round_time = 8s;
 
     void add(duration at, node_id node, edit_order what) {
@@ -59,7 +59,8 @@ private:
         const std::string list = is_directory && !random_.one_in(3) ? "d:" : "";
         const std::string entry = list + (random_.one_in(2) ? "u:" + user : "g:" + group);
         const std::string bits = one_of(random_, std::array{":---", ":r--", ":rwx"});
-        const std::array of_files{0400u, 0440u, 0600u, 0604u, 0640u, 0644u, 0660u, 0664u, 0700u, 0744u, 0755u};
+        const std::array of_files{0400u, 0440u, 0444u, 0500u, 0600u, 0604u, 0640u,
+                                  0644u, 0660u, 0666u, 0700u, 0744u, 0770u, 0775u};
         const std::array of_directories{0700u, 0705u, 0750u, 0755u, 01777u, 02700u, 02750u, 02770u, 02775u};
         const std::uint64_t what = random_.below(20);
         if (what < 5)
@@ -80,6 +81,7 @@ private:
         for (auto left = random_.between(2, 6); left != 0; --left)
             add(first_edits, other, any_rights(other, share, true));
         if (inherits) add(first_edits, other, {write, file, {}, 50});
+        add(first_edits, other, {chmod, file, {}, one_of(random_, std::array{0644u, 0660u, 0666u, 0775u})});
         for (auto left = random_.between(1, 5); left != 0; --left)
             add(first_edits, other, any_rights(other, file, false));
 

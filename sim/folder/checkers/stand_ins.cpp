@@ -16,6 +16,13 @@ std::optional<unsigned> bits_of(const acl_entries& list, const acl_entry& subjec
     return std::nullopt;
 }
 
+unsigned needed_mask(const acl_entries& list) {
+    unsigned bits = 0;
+    for (const acl_entry& e : list)
+        if (e.has_account() || e.tag == acl_tag::owning_group) bits |= e.rights;
+    return bits;
+}
+
 /// What a user's edit has made of the rights on the disk, and what they stood for.
 struct rights_edit {
     inode_rights real, before, after;
@@ -44,16 +51,14 @@ private:
             return e.has_account() && bits_of(old, e) != bits_of(now, e);
         };
         const bool has_new_entries = std::ranges::any_of(old, is_changed) || std::ranges::any_of(now, is_changed);
-        unsigned needed = 0;
-        for (const acl_entry& e : is)
-            if (e.has_account() || e.tag == acl_tag::owning_group) needed |= e.rights;
+        const bool has_computed_mask = has_new_entries && bits_of(now, mask) == needed_mask(now);
 
         const auto is_right = [&](const acl_entry& e) {
             const auto real_bits = bits_of(was, e), old_bits = bits_of(old, e), bits = bits_of(now, e);
             const auto sent_bits = bits_of(is, e);
             // setfacl has computed its mask without the hidden bits.
-            if (e.tag == acl_tag::mask && has_new_entries)
-                return sent_bits == (*bits | (real_bits.value_or(7) & needed));
+            if (e.tag == acl_tag::mask && has_computed_mask)
+                return sent_bits == (*bits | (real_bits.value_or(7) & needed_mask(is)));
             if (bits != old_bits) return sent_bits == bits;
             if (kind == acl_kind::defaults || e.has_account() || !bits || !sent_bits) return sent_bits == real_bits;
             const unsigned most = *bits | (real_bits.value_or(0) & ~closed_bits(e.tag, has_new_entries));
