@@ -7,6 +7,7 @@
 #include <sim/all/offline_saves.hpp>
 #include <sim/all/offline_work.hpp>
 #include <sim/all/run_draft.hpp>
+#include <sim/all/stand_in_edits.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_changes.hpp>
 #include <sim/faults/fault_mix.hpp>
@@ -113,6 +114,11 @@ public:
 
     void offline_saves() {
         s_ = draw_offline_saves(world_.seed());
+        has_all_faults_ = true;
+    }
+
+    void stand_in_edits() {
+        s_ = draw_stand_in_edits(world_.seed());
         has_all_faults_ = true;
     }
 
@@ -451,6 +457,7 @@ auto theme_of(std::uint64_t seed) {
     if (seed % 60 == 37) return &themed_run::locks_beside_copies;
     if (seed % 20 == 5) return &themed_run::offline_work;
     if (seed % 12 == 10) return &themed_run::history_work;
+    if (seed % 48 == 24) return &themed_run::stand_in_edits;
     if (seed % 24 == 12) return &themed_run::servers;
     if (seed % 24 == 16) return &themed_run::server_story;
     if (seed % 24 == 20) return &themed_run::narrow_window;

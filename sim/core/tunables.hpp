@@ -388,6 +388,7 @@ void for_each_tunable(T& t, F f) {
     flag("hide-conflicts", t.node.hide_conflicts);
     number("late-accounts", t.servers.late_accounts, 0, 987'654'321);
     time("accounts-vanish-after", t.servers.vanish_after, duration::zero(), seconds(600));
+    time("edits-apart", t.servers.edits_apart, duration::zero(), seconds(600));
     number("slow-lookups", t.servers.slow_lookups, 0, 987'654'321);
     number("refusing-disks", t.servers.refusing_disks, 0, 987'654'321);
     number("disks-without-xattrs", t.servers.disks_without_xattrs, 0, 987'654'321);

@@ -7,6 +7,7 @@
 #include <sim/faults/wrong_options.hpp>
 #include <sim/folder/checkers/absent_files.hpp>
 #include <sim/folder/checkers/barrier_promise.hpp>
+#include <sim/folder/checkers/committed_rights.hpp>
 #include <sim/folder/checkers/contained_damage.hpp>
 #include <sim/folder/checkers/final_syncs.hpp>
 #include <sim/folder/checkers/final_tree.hpp>
@@ -102,7 +103,6 @@ public:
         trees_->committed_path = [this](node_id id, const std::string& path) {
             return liveness_->committed_path(id, path);
         };
-        trees_->narrowed = [this] { return stand_ins_.lasting(); };
         trees_->part_of = std::bind_front(&reader_parts::of, &parts_);
         liveness_.emplace(*this, what_,
                           detail::folder_liveness::parts{site_, faults_->atlas(), users_, locks_, admin_, copies_,
@@ -360,9 +360,7 @@ private:
         });
     }
     void judge_stand_ins(log_index index, const folder::command& command, const folder::tree& tree) {
-        const std::size_t author = command.session.node.value - 1;
-        stand_ins_.applied(index, command, tree,
-                           author < machines().size() && machines()[author]->disk().accounts.lacks_account);
+        stand_ins_.applied(index, command, tree);
         if (!what_.tuned.servers.has_stand_ins()) return;
         if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);  // it may be merged
     }
@@ -379,6 +377,7 @@ private:
             if (has_files(m->id())) active.push_back(users_[m->id().value - 1].get());
         for (auto* u : active) u->asker.start();
         for (auto* u : active) u->user.start(what_.edits);
+        for (const auto& m : machines()) stand_ins_.watch(m->id(), m->disk(), what_.edits);
         for (auto* u : active)
             if (u->log) u->log->start();
         for (auto* u : active) {
@@ -546,9 +545,6 @@ private:
             if (!members().is_present(m->id())) trees_->leave_out(m->id());
             excuse_strays(*m);
             restored_.note_aside(*m);
-            for (const std::string& path : stand_ins_.lasting())
-                if (const inode_ptr narrowed = m->disk().find(root_path + ("/" + path)))
-                    history_.gave_mode(narrowed->mode);
             if (local_versions* const reader = folders_.reader(m->id())) reader->ended(members().is_present(m->id()));
         }
     }
@@ -655,7 +651,7 @@ private:
     provenance provenance_{w_, root_path, what_.tuned};
     granted_rights rights_{w_, root_path};
     kept_secrets secrets_{w_, root_path};
-    stand_ins stand_ins_{w_, what_.tuned.servers};
+    stand_ins stand_ins_{w_, root_path, what_.tuned.servers};
     bool has_workload_ended_ = false;
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
     folder_checkers<node_type> folders_;

@@ -14,7 +14,6 @@
 #include <lockstep/folder/mirror/edits/opening.hpp>
 #include <lockstep/folder/mirror/edits/removed_directories.hpp>
 #include <lockstep/folder/mirror/edits/torn_files.hpp>
-#include <lockstep/folder/mirror/local/bare_accounts.hpp>
 #include <lockstep/folder/mirror/local/disk_types.hpp>
 #include <lockstep/folder/mirror/local/scan_types.hpp>
 #include <lockstep/folder/mirror/local/skip_reason.hpp>
@@ -107,9 +106,8 @@ public:
         : options_(o), committed_(committed) {}
 
     /// Call first. `session` is the session of this run, and `local` describes the files on the disk.
-    void start(session_id session, local_tree local, detail::torn_files torn = {}, owed_names owed = {}) {
+    void start(session_id session, local_tree local, detail::torn_files torn = {}) {
         torn_ = std::move(torn);
-        owed_ = std::move(owed);
         session_ = session;
         local_ = std::move(local);
         local_.for_each_held([this](const local_record& record) {
@@ -143,10 +141,6 @@ public:
         announced_.forget(path);
         return !rights || announced_.add(path, std::move(*rights), local_);
     }
-    /// Whether an entry that is written as a new file has bare numbers that this node has sent.
-    bool owes_names_of_new(const local_record& fresh) const { return owed_.covers(fresh); }
-    /// The bare numbers of such files that have been written.
-    bare_accounts take_newly_owed() { return std::exchange(newly_owed_, {}); }
     /// For the first scan after the journal was lost. If a seemingly new file equals the committed file at its path,
     /// adds it to the local tree without a proposal, and returns true. A proposal would create a new version, with
     /// which other nodes' edits of the current version would conflict.
@@ -652,8 +646,6 @@ private:
     opened_directories opened_;
     detail::former_inodes former_;
     detail::announced_rights announced_;
-    owed_names owed_;
-    bare_accounts newly_owed_;
     std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits
     detail::removed_directories removed_directories_;
     gone_versions gone_;

@@ -16,8 +16,7 @@ namespace lockstep::sync {
 using entry_states = std::vector<known_record>;
 
 /// Takes all proposals out of `state`, and returns the states of each entry that has a committed one. A committed edit
-/// of a displaced file updates its intent. The content of an uncommitted edit goes to `state.read`. Fills
-/// `state.owed`.
+/// of a displaced file updates its intent. The content of an uncommitted edit goes to `state.read`.
 LOCKSTEP_DECL std::map<entry_id, entry_states> take_own_edits(journal_state& state, const committed_changes& changes);
 
 }  // namespace lockstep::sync

@@ -22,7 +22,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         if (edits() != edits_before && !openings_.contains(found.entry)) announced_.forget(found.path);
         return;
     }
-    if (const auto kept = detail::with_kept_names(found, local_)) return find(*kept, generation, committed);
+    if (const auto kept = detail::with_kept_names(found, local_, committed)) return find(*kept, generation, committed);
     if (const auto real = detail::with_real_rights(found, local_, former_)) return find(*real, generation, committed);
     former_.note(found, local_);
     if (!arriving_.empty() && wait_for_arriving(found, generation)) return;
@@ -260,7 +260,6 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
     sometimes(probe::unrecorded_file_recognised);
     record.content_version = entry.content_version;
     record.placement_version = entry.placement_version;
-    record.owes_names = false;
     // The next scan compares the metadata with the cluster's, as for a node that has just got its option.
     if (std::exchange(record.seen, {})) scan_again({.path = found.path}, {}, generation);
     put(record);
@@ -597,7 +596,6 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
     record.suspect = found.has_committed_content;
     record.metadata = found.metadata.named;
     record.seen = found.metadata.seen;
-    record.owes_names = !bare_accounts_of(*record.metadata, found.metadata.fit).empty();
     record.fit = found.metadata.fit;
     record.has_outdated_rights = found.metadata.needs_fit;
     return record;
@@ -633,7 +631,6 @@ LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     set_holds_ignored(entry, false);
     const known_record old = local_.find(entry);
     if (old) torn_.replaced(*old);
-    if (old) owed_.note(entry, *old);
     if (const auto path = old && old->type == folder::entry_type::directory ? local_.path_of(entry) : std::nullopt)
         removed_directories_.add(entry, *path, modes_above(entry, *path + '/'));
     // If the directory only gets another id, a scan must find its new rights again.

@@ -60,7 +60,6 @@ private:
         restore_void_record(edits);
         for (const proposed_edit& edit : edits) {
             if (is_decided(edit)) {
-                note_owed_names(edit);
                 known_record record = record_after(edit);
                 const entry_id id = record ? record->id : edit.entry;
                 if (id != edit.entry) add_state(edit.entry, std::nullopt);
@@ -70,17 +69,6 @@ private:
                                                                  edit.record->disk.mtime_ns});
             }
         }
-    }
-    /// Call before the edit's state is added. The node may have to write its conflict copy, or the file that it removes.
-    void note_owed_names(const proposed_edit& edit) {
-        if (edit.record) {
-            const bool has_made_copy = edit.what == operation::write && committed_.find(command_of(edit));
-            if (has_made_copy) state_.owed.note(command_of(edit), *edit.record);
-            return;
-        }
-        const auto states = states_.find(edit.entry);
-        const known_record last = states != states_.end() ? states->second.back() : state_.synced.find(edit.entry);
-        if (last) state_.owed.note(edit.entry, *last);
     }
     /// After `rm -r a; mv b a`, the old entry gets a temporary name until its removal is proposed. Meanwhile the record
     /// of `b` may void the old entry's. Without one, the entry would count as new, and as lost by a power failure.
