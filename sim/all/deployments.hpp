@@ -7,7 +7,7 @@
 
 namespace lockstep::sim {
 
-/// The run demands the order of folder/checkers/write_order.hpp.
+/// The run is judged by write_order.hpp and whole_releases.hpp in folder/checkers.
 scenario draw_deployments(std::uint64_t seed);
 
 }  // namespace lockstep::sim

@@ -78,12 +78,6 @@ struct lagging_node : disk_bench {
         }
         commit(c);
     }
-    void rename_directory(const std::string& from, const std::string& to) {
-        folder::command c = about(folder::operation::move, to, folder::entry_type::directory);
-        c.entry = tree.resolve(from).value();
-        c.placement_base = tree.find(c.entry)->placement_version;
-        commit(c);
-    }
 
     void arrives(const std::string& directory, const std::string& name) {
         as_node([&] { write("/data/" + directory, name, "text"); });
@@ -95,7 +89,6 @@ struct lagging_node : disk_bench {
             REQUIRE(disk.make_symlink(disk.open_directory(sim_disk::user, "/data").value(), "new", target));
             rename("/data", "new", "/data", "current");
         });
-        order.after_event(w);
     }
 
     write_order order{"/data"};
@@ -107,44 +100,22 @@ struct lagging_node : disk_bench {
 
 }  // namespace
 
-TEST_CASE("an edit may overtake only those in other top-level directories") {
+TEST_CASE("a new file may overtake only those in other top-level directories") {
     lagging_node n;
     for (const char* path : {"a/1", "a/2", "b/3"}) n.create(path);
     n.arrives("b", "3");
     CHECK(n.verdict().empty());
     n.arrives("a", "2");
-    CHECK(n.verdict() == "node 1 writes a/2 of index 5 before a/1 of index 4");
+    CHECK(n.verdict() == "node 1 shows a/2 before a/1");
     CHECK(n.failed_checker() == "write_order");
 }
 
-TEST_CASE("only the file that a node has written last may keep its place in the queue") {
-    const std::string early = GENERATE("2", "3");
+TEST_CASE("a file that was edited again holds back no new file") {
     lagging_node n;
-    for (const char* name : {"1", "2", "3"}) {
-        n.create(std::string("a/") + name);
-        n.arrives("a", name);
-    }
-    for (const char* path : {"a/1", "a/2", "a/3"}) {
-        folder::command removal = n.about(folder::operation::remove, path, folder::entry_type::file);
-        removal.entry = n.tree.resolve(path).value();
-        removal.content_base = n.tree.find(removal.entry)->content_version;
-        removal.placement_base = n.tree.find(removal.entry)->placement_version;
-        n.commit(removal);
-    }
-    n.as_node([&] { n.remove("/data/a", early); });
-    n.order.after_event(n.w);
-    CHECK(n.failed_checker() == (early == "2" ? "write_order" : ""));
-}
-
-TEST_CASE("a directory leaves its name only after its author's earlier edits") {
-    const bool is_in_order = GENERATE(true, false);
-    lagging_node n;
-    n.create("a/1");
-    n.rename_directory("b", "c");
-    if (is_in_order) n.arrives("a", "1");
-    n.as_node([&] { n.rename("/data", "b", "/data", "c"); });
-    n.order.after_event(n.w);
-    CHECK(n.failed_checker() == (is_in_order ? "" : "write_order"));
+    for (const char* path : {"a/1", "a/2"}) n.create(path);
+    n.write_text("a/1", "newer", /*loses=*/false);
+    n.arrives("a", "2");
+    CHECK(n.verdict().empty());
 }
 
 TEST_CASE("a link arrives only after its release") {
@@ -152,24 +123,8 @@ TEST_CASE("a link arrives only after its release") {
     n.create("a/1");
     n.point_current_at("a");
     n.link_arrives("a");
-    CHECK(n.verdict() == "node 1 writes current of index 5 before a/1 of index 4");
-}
-
-TEST_CASE("a link that waits for its release holds back the old release, and no other directory") {
-    const std::string leaving = GENERATE("old", "b");
-    lagging_node n;
-    n.make("/data", "old");
-    n.create("old", folder::entry_type::directory);
-    n.point_current_at("old");
-    n.link_arrives("old");
-
-    n.create("a/1");
-    n.point_current_at("a");
-    n.rename_directory(leaving, "c");
-    n.arrives("a", "1");
-    n.as_node([&] { n.rename("/data", leaving, "/data", "c"); });
-    n.order.after_event(n.w);
-    CHECK(n.failed_checker() == (leaving == "old" ? "write_order" : ""));
+    n.releases.after_event(n.w);
+    CHECK(n.verdict() == "current on node 1 leads to a, which lacks 1");
 }
 
 TEST_CASE("a node must sync a file before users see it, even if the power stays on") {
