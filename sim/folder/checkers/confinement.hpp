@@ -34,10 +34,8 @@ private:
         }
         if (highest != disk_.root().get() && highest->top) return;
         // A change to the root's own attributes is reported in its parent directory.
-        if (const inode_ptr root =
-                directory.entries.contains(std::string(name)) ? directory.entries.find(name)->second : nullptr;
-            root == top_)
-            return;
+        const auto changed = directory.entries.find(name);
+        if (changed != directory.entries.end() && changed->second == top_) return;
         if (directory.links == 0) return;  // an unlinked directory is invisible
         world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " changed " +
                                                  path_on(disk_, directory).value_or("?") + "/" + std::string(name) +

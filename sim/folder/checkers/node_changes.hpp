@@ -43,8 +43,7 @@ public:
     }
 
 protected:
-    virtual void node_changed(const disk_inode& directory, event_kind kind, bool is_directory,
-                              std::string_view name) = 0;
+    virtual void node_changed(const disk_inode&, event_kind, bool /*is_directory*/, std::string_view /*name*/) {}
     virtual void user_changed(const disk_inode&, event_kind, std::string_view) {}
 
     sim_disk& disk_;

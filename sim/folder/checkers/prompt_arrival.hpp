@@ -4,9 +4,7 @@
 // Source: docs/operating/files.md, "When an edit arrives".
 #pragma once
 
-#include <sim/disk/sim_disk.hpp>
-
-#include <lockstep/folder/mirror/local/local_tree.hpp>
+#include <sim/folder/checkers/node_changes.hpp>
 
 #include <list>
 #include <map>
@@ -19,7 +17,7 @@ namespace lockstep::sim {
 /// The top-level directory in which users do bulk work.
 inline constexpr std::string_view bulk_directory = "bulk";
 
-/// Lifetime: the disks outlive it.
+/// Must live until the last change of each disk.
 class prompt_arrival final : public checker {
 public:
     prompt_arrival(world& w, std::string root, duration limit) : world_(w), root_(std::move(root)), limit_(limit) {}
@@ -34,53 +32,32 @@ public:
     }
 
 private:
-    struct watched_disk final : disk_observer {
-        watched_disk(prompt_arrival& checker, node_id id, sim_disk& its_disk)
-            : owner(checker), node(id), disk(its_disk) {
-            disk.add_observer(*this);
-        }
-        ~watched_disk() override { disk.remove_observer(*this); }
-        watched_disk(const watched_disk&) = delete;
-        watched_disk& operator=(const watched_disk&) = delete;
+    struct watched_disk final : node_changes {
+        using node_changes::disk_;
+        watched_disk(prompt_arrival& checker, node_id id, sim_disk& disk)
+            : node_changes(disk), owner(checker), node(id) {}
 
-        void changed(const disk_inode& directory, event_kind kind, bool, std::uint32_t,
-                     std::string_view name) override {
-            if (disk.actor() != sim_disk::user || name.empty()) return;
-            const std::string path = path_in(directory, name);
-            owner.edited(path, *this);
-            if (kind == event_kind::moved_to) edited_below(path);
-        }
-
-        /// A directory arrives with all that it holds.
-        void edited_below(const std::string& path) {
-            const inode_ptr moved = disk.find(path);
-            if (!moved) return;
-            for (const auto& entry : moved->entries) {
-                owner.edited(path + "/" + entry.first, *this);
-                edited_below(path + "/" + entry.first);
-            }
+        void user_changed(const disk_inode& directory, event_kind kind, std::string_view name) override {
+            const auto above = path_on(disk_, directory);
+            if (above && !name.empty()) owner.edited(*above + "/" + std::string(name), *this, kind);
         }
 
         prompt_arrival& owner;
         node_id node;
-        sim_disk& disk;
     };
     struct edit {
         const watched_disk* author = nullptr;
         time_point at{};
     };
 
-    static std::string path_in(const disk_inode& directory, std::string_view name) {
-        const inode_ptr parent = directory.parent.lock();
-        return (parent ? path_in(*parent, directory.name) : "") + "/" + std::string(name);
-    }
-
-    /// An edit supersedes the earlier ones at and below its path.
-    void edited(const std::string& path, const watched_disk& author) {
-        const auto is_below = [&](std::string_view top) { return sync::lies_in(path, root_ + "/" + std::string(top)); };
-        if (!path.starts_with(root_ + "/") || is_below(".lockstep") || is_below(bulk_directory)) return;
-        std::erase_if(edits_, [&](const auto& item) { return sync::lies_in(item.first, path); });
+    /// An edit supersedes the earlier ones at and below its path. A moved directory arrives with all that it holds.
+    void edited(const std::string& path, const watched_disk& author, event_kind kind) {
+        const auto is_in = [&](std::string_view top) { return is_below(path, root_ + "/" + std::string(top)); };
+        if (!path.starts_with(root_ + "/") || is_in(".lockstep") || is_in(bulk_directory)) return;
+        std::erase_if(edits_, [&](const auto& item) { return is_below(item.first, path); });
         edits_[path] = {&author, world_.now()};
+        if (const inode_ptr moved = kind == event_kind::moved_to ? author.disk_.find(path) : nullptr)
+            for (const auto& [name, below] : moved->entries) edited(path + "/" + name, author, kind);
     }
 
     static bool are_equal(const inode_ptr& a, const inode_ptr& b) {
@@ -90,11 +67,11 @@ private:
     }
 
     void judge(const std::string& path, const watched_disk& author) {
-        const inode_ptr original = author.disk.find(path);
+        const inode_ptr original = author.disk_.find(path);
         if (original && original->writers != 0) return;
         world_.judged(checker_id::prompt_arrival);
         for (const watched_disk& other : disks_)
-            if (!are_equal(original, other.disk.find(path)))
+            if (!are_equal(original, other.disk_.find(path)))
                 world_.fail(exit_class::liveness, "an edit does not arrive in time: " + path + " of node " +
                                                       std::to_string(author.node.value) + " differs on node " +
                                                       std::to_string(other.node.value));
