@@ -1,7 +1,7 @@
 // Checks the guarantee of a passed barrier. Every content closed on its node before the request must be committed, and
 // be on the disk of every node that the leader reaches. A file with hard links must be there once per name, because
-// other nodes store each link as a separate file. A barrier with a path promises this for the files that lie at or below
-// the path, both at its request and at its end. It must not fail for a trouble of its node elsewhere.
+// other nodes store each link as a separate file. A barrier with a path promises this for the files that stay at or below
+// the path from its request to its end. It must not fail for a trouble of its node elsewhere.
 // Source: docs/operating/scripts.md, "Barriers".
 #pragma once
 
@@ -19,6 +19,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -31,26 +32,18 @@ public:
                     std::function<std::size_t(std::uint64_t content_key)> committed)
         : world_(w), root_(std::move(root)), history_(history), committed_(std::move(committed)) {}
 
-    /// The hard links of a file that is not open for writing.
-    struct linked_file {
-        std::uint64_t serial = 0;
-        std::uint64_t content_key = 0;
-        std::vector<std::string> paths;
-    };
+    /// The key of the content, the serial number and the path of each file that is not open for writing.
+    using closed_files = std::set<std::tuple<std::uint64_t, std::uint64_t, std::string>>;
     /// The state recorded when a barrier is requested.
     struct question {
         time_point at{};
-        std::vector<linked_file> linked;
-        std::string path{};                ///< empty for the whole directory
-        std::set<std::uint64_t> within{};  ///< the contents at and below `path`, unless it is empty
+        closed_files files;  ///< at and below `path`
+        std::string path{};  ///< empty for the whole directory
     };
     question asked(const sim_disk& disk, const std::string& path = {}) const {
-        std::map<std::uint64_t, linked_file> found;
-        const std::string place = folder::join(root_, path);
-        if (const inode_ptr top = disk.find(place)) add_linked(*top, place, found);
-        question q{world_.now(), {}, path, contents_within(path, disk)};
-        for (auto& [serial, file] : found)
-            if (file.paths.size() > 1) q.linked.push_back(std::move(file));
+        question q{world_.now(), {}, path};
+        const std::string place = path.empty() ? root_ : folder::join(root_, path);
+        if (const inode_ptr top = disk.find(place)) add_closed(*top, place, q.files);
         return q;
     }
 
@@ -68,20 +61,20 @@ public:
             reached[i]->for_each_hidden(add);
         }
         const auto names = names_left(q, own);
-        const std::set<std::uint64_t> still_within = contents_within(q.path, own);
         for (const auto& [key, c] : history_.contents()) {
-            // A file that was moved after the request is exempt: only a later scan may find its new path.
-            if (c.node != node || c.at >= q.at || c.moved_at >= q.at || c.given_up || c.maybe_lost || c.left_behind)
-                continue;
-            if (is_private(c.path)) continue;  // an ignore rule may keep it on its node
-            if (!q.path.empty() && !(q.within.contains(key) && still_within.contains(key))) continue;
+            const bool is_covered = q.path.empty() || names.contains(key);
+            if (c.node != node || c.at >= q.at || c.given_up || !is_covered || is_private(c.path)) continue;
+            // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called
+            // `fsync`."
+            if (c.maybe_lost) continue;
+            // Excuse: "A barrier may miss a file that is being moved."
+            if (c.moved_at >= q.at) continue;
             world_.judged(checker_id::barrier_promise);
-            const auto linked = names.find(key);
-            const std::size_t wanted = linked == names.end() ? 1 : linked->second;
+            const std::size_t wanted = names.contains(key) ? names.at(key) : 1;
             const auto has = [&, k = key](const auto& disk) { return disk.contains(k) && disk.at(k) >= wanted; };
             if (committed_(key) >= wanted && std::ranges::all_of(there, has)) continue;
-            // The barrier does not wait for another node's rename. If that was committed as a write and a removal, a
-            // disk may have done only the removal so far.
+            // Excuse: "A barrier may miss a file that is being moved."
+            // If another node's rename was committed as a write and a removal, a disk may have done only the removal.
             const bool is_rewritten = c.moved_on != no_node && c.moved_on != node && committed_(key) > wanted;
             if (is_rewritten && std::ranges::any_of(there, has)) continue;
             return world_.fail(exit_class::correctness,
@@ -107,36 +100,20 @@ public:
     }
 
 private:
-    std::set<std::uint64_t> contents_within(const std::string& path, const sim_disk& disk) const {
-        std::set<std::uint64_t> keys;
-        if (const inode_ptr top = path.empty() ? nullptr : disk.find(folder::join(root_, path)))
-            for_each_file(*top, [&](const disk_inode& file) { keys.insert(edit_history::key(file.content)); });
-        return keys;
+    static void add_closed(const disk_inode& inode, const std::string& path, closed_files& found) {
+        if (inode.type == file_type::regular && inode.writers == 0)
+            found.emplace(edit_history::key(inode.content), inode.serial, path);
+        for (const auto& [name, below] : inode.entries)
+            if (name != folder::reserved_name) add_closed(*below, path + "/" + name, found);
     }
-    static void add_linked(const disk_inode& directory, const std::string& path,
-                           std::map<std::uint64_t, linked_file>& found) {
-        for (const auto& [name, inode] : directory.entries) {
-            if (name == ".lockstep") continue;
-            const std::string at = path + "/" + name;
-            if (inode->is_directory()) add_linked(*inode, at, found);
-            if (inode->type != file_type::regular || inode->links < 2 || inode->writers != 0) continue;
-            linked_file& file = found[inode->serial];
-            if (file.paths.empty()) file = {inode->serial, edit_history::key(inode->content), {}};
-            file.paths.push_back(at);
+    /// For each content, the most hard links of one file that are unchanged since the barrier was requested.
+    std::map<std::uint64_t, std::size_t> names_left(const question& q, const sim_disk& disk) const {
+        std::map<std::uint64_t, std::size_t> of_content, of_file;
+        for (const auto& file : asked(disk, q.path).files) {
+            const auto& [key, serial, path] = file;
+            if (q.files.contains(file)) of_content[key] = std::max(of_content[key], ++of_file[serial]);
         }
-    }
-    /// Counts, per content, the hard links whose inode and content are unchanged since the barrier was requested.
-    static std::map<std::uint64_t, std::size_t> names_left(const question& q, const sim_disk& disk) {
-        std::map<std::uint64_t, std::size_t> names;
-        for (const linked_file& file : q.linked) {
-            const auto stands = [&](const std::string& path) {
-                const inode_ptr now = disk.find(path);
-                return now && now->serial == file.serial && edit_history::key(now->content) == file.content_key;
-            };
-            const auto count = static_cast<std::size_t>(std::ranges::count_if(file.paths, stands));
-            if (count > 1) names[file.content_key] = std::max(names[file.content_key], count);
-        }
-        return names;
+        return of_content;
     }
 
     world& world_;
