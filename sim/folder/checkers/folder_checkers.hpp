@@ -134,12 +134,6 @@ public:
         return found == committed_.end() ? 0 : found->second.size();
     }
 
-    std::uint64_t looks() const {
-        std::uint64_t sum = bounds_.looks();
-        for (const auto& [id, w] : machines_) sum += w.visible->looks();
-        return sum;
-    }
-
 private:
     struct watched {
         machine* box = nullptr;

@@ -1,11 +1,12 @@
 // Checks that a file is never partial or missing while a node replaces it. From the moment it is visible, a file must
-// hold a complete version that a user closed or the cluster committed. A node must not leave the path of a committed
-// file empty, unless its file system cannot exchange two names. It never writes to a file that a user has open.
-// Source: docs/guarantees.md; docs/internals/traps.md, "The watched directory" 8, 11.
+// hold a complete version that a user closed or the cluster committed, and the replica of an open log a state that the
+// original had. A node must not leave the path of a committed file empty. It never writes to a file that a user has open.
+// Source: docs/guarantees.md; docs/internals/traps.md, "The watched directory" 8, 9, 11.
 #pragma once
 
 #include <sim/folder/checkers/node_changes.hpp>
 #include <sim/folder/users/edit_history.hpp>
+#include <sim/folder/users/log_writer.hpp>
 
 #include <functional>
 #include <map>
@@ -33,8 +34,8 @@ public:
         : node_changes(disk), world_(w), node_(node), root_(std::move(root)), history_(history),
           decided_(std::move(decided)) {}
 
-    std::uint64_t looks() const noexcept { return looks_; }
-    /// Call if the node may have lost its file records. It then treats all files as created by users.
+    /// Call if the node may have lost its file records. It then treats the present files as created by users.
+    // Excuse: "edits that were made while it was stopped become conflict copies"
     void forgotten() { seen_.clear(); }
     /// Call when a process starts. A power failure may have undone unsynced names, so forgets paths whose
     /// inode changed.
@@ -48,7 +49,7 @@ public:
 
 private:
     void altering(const disk_inode& file, alteration how) override {
-        if (disk_.actor() == sim_disk::user && how == alteration::overwrite) overwritten_.insert(file.serial);
+        if (disk_.actor() == sim_disk::user && how == alteration::overwrite) of_users_.insert(file.serial);
         if (disk_.actor() == sim_disk::user || how == alteration::unlink || file.open < 2) return;
         if (disk_.is_open_by_user(file))
             world_.fail(exit_class::correctness,
@@ -65,7 +66,7 @@ private:
         if (is_directory) return directory_changed(path, kind);
         const auto found = directory.entries.find(name);
         if (found == directory.entries.end()) {
-            // If the file system cannot exchange names, the old file must leave its path first.
+            // Excuse: "A new version replaces the old one atomically, on a file system with `RENAME_EXCHANGE`."
             if (!directory.pool->options.exchanges) seen_.erase(path);
             else if (kind == event_kind::moved_from || kind == event_kind::removed) taken_away(path);
             return;
@@ -80,7 +81,7 @@ private:
         // writes the replacement.
         if (is_current(path, inode)) seen_[path] = {decided_.applied(), inode.serial};
         else seen_.erase(path);
-        shown(path, inode);
+        shown(path, /*is_log=*/name.starts_with(log_prefix) && !name.contains('.'), inode.content);
     }
     void user_changed(const disk_inode& directory, event_kind kind, std::string_view name) override {
         if (kind == event_kind::attributes || kind == event_kind::closed_write) return;
@@ -126,21 +127,21 @@ private:
         return there && there->serial == serial;
     }
 
-    void shown(const std::string& path, const disk_inode& inode) {
+    void shown(const std::string& path, bool is_log, byte_view content) {
         world_.judged(checker_id::visible_files);
-        ++looks_;
-        const byte_view content = inode.content;
-        if (content.empty() || history_.find(content) || decided_.whole(edit_history::key(content))) return;
-        if (history_.is_decayed(edit_history::key(content))) return;  // a node moves a file without reading it
-        if (overwritten_.contains(inode.serial)) return;
+        const std::uint64_t key = edit_history::key(content);
+        // An open file is committed as its node has read it, which may have mixed two states.
+        const bool is_whole = is_log ? history_.all_that_stood().contains(key) : decided_.whole(key);
+        if (content.empty() || history_.find(content) || is_whole) return;
+        // Excuse: "damage that only a read reveals"
+        if (history_.is_decayed(key)) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " shows " + path + " with " +
-                                                 std::to_string(content.size()) +
-                                                 " bytes that match no closed or committed version");
+                                                 std::to_string(content.size()) + " bytes that match no " +
+                                                 (is_log ? "state of the original" : "closed or committed version"));
     }
     /// Fails if the node placed this file itself, no user touched it, and its committed placement has not changed
     /// since. A user's own file may be renamed to make way for a committed one.
     void taken_away(const std::string& path) {
-        ++looks_;
         const auto seen = seen_.extract(path);
         const log_index placed = decided_.placed(path.substr(root_.size() + 1));
         if (seen.empty() || placed.value == 0 || placed > seen.mapped().applied) return;
@@ -155,11 +156,9 @@ private:
     std::string root_;
     const edit_history& history_;
     decisions decided_;
-    std::set<std::uint64_t> of_users_;     ///< serials of files that users made or wrote to
-    std::set<std::uint64_t> overwritten_;  ///< by users; a write to a mapping causes no event
-    files seen_;                           ///< files that the node placed, by path
-    files carried_;                        ///< files of the directory being moved, by relative path
-    std::uint64_t looks_ = 0;
+    std::set<std::uint64_t> of_users_;  ///< serials of files that users made or wrote to, also through a mapping
+    files seen_;                        ///< files that the node placed, by path
+    files carried_;                     ///< files of the directory being moved, by relative path
 };
 
 }  // namespace lockstep::sim

@@ -111,7 +111,6 @@ TEST_CASE("a closed or committed version may be visible to users") {
         b.rename("/data/.lockstep", "2", "/data", "f");
     });
     CHECK(b.verdict().empty());
-    CHECK(b.checker.looks() == 2);
 }
 
 TEST_CASE("a partial version that becomes visible is detected") {
@@ -123,6 +122,20 @@ TEST_CASE("a partial version that becomes visible is detected") {
     });
     CHECK(b.verdict() == "node 1 shows /data/f with 6 bytes that match no closed or committed version");
     CHECK(b.failed_checker() == "visible_files");
+}
+
+TEST_CASE("the replica of an open log must have a state of the original, even if another one was committed") {
+    visible_bench b;
+    b.history.stood(as_bytes("one line\n"));
+    for (const char* const text : {"one line\n", "one li"}) {
+        CHECK(b.verdict().empty());
+        b.committed.insert(edit_history::key(as_bytes(text)));
+        b.as_node([&] {
+            b.write("/data/.lockstep", "1", text);
+            b.rename("/data/.lockstep", "1", "/data", "log-2");
+        });
+    }
+    CHECK(b.verdict() == "node 1 shows /data/log-2 with 6 bytes that match no state of the original");
 }
 
 TEST_CASE("a node's in-place write to a visible file is detected") {
