@@ -12,9 +12,10 @@
 #include <lockstep/cluster/member/start_result.hpp>
 #include <lockstep/folder/tree/command.hpp>
 
+#include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -53,7 +54,12 @@ public:
         outdated_.erase(m.id());
     }
     /// Call when the node has got another cause to take the cluster's files.
-    void may_take(node_id id) { takers_.insert(id); }
+    void may_take(node_id id) { last_taken_inode_[id] = any_inode; }
+    /// Call when a barrier has shown that the node has finished taking. Later files must stay in their place.
+    void caught_up(machine& m) {
+        std::uint64_t& last = last_taken_inode_[m.id()];
+        last = std::min(last, m.disk().last_serial());
+    }
 
     void applied(const folder::command& command) {
         const auto planted = outdated_.find(command.session.node);
@@ -67,17 +73,22 @@ public:
     }
 
     /// What a node has moved aside is left to a person. Call before a checker looks for its users' contents.
-    /// Edits under a clock that is behind look like an older disk, too.
     void note_aside(machine& m) {
-        if (takers_.contains(m.id()) || m.clock_was_set_back()) give_up_aside(*m.disk().root());
+        // Excuse: "If a node's files were restored, or look so because its clock was set back, it moves the edits that
+        // it has not sent into `.lockstep/aside`."
+        give_up_aside(*m.disk().root(), m.clock_was_set_back() ? any_inode : last_taken_inode_[m.id()]);
     }
 
 private:
-    void give_up_aside(const disk_inode& directory) {
+    static constexpr std::uint64_t any_inode = std::numeric_limits<std::uint64_t>::max();
+
+    void give_up_aside(const disk_inode& directory, std::uint64_t last_inode) {
+        const auto give_up = [&](const disk_inode& file) {
+            if (file.serial <= last_inode) history_.given_up(file.content);
+        };
         for (const auto& [name, inode] : directory.entries) {
-            if (!inode->is_directory()) continue;
-            if (name != "aside" || directory.name != ".lockstep") give_up_aside(*inode);
-            else for_each_file(*inode, [this](const disk_inode& file) { history_.given_up(file.content); });
+            if (name == "aside" && directory.name == ".lockstep") for_each_file(*inode, give_up);
+            else give_up_aside(*inode, last_inode);
         }
     }
 
@@ -85,7 +96,7 @@ private:
     std::string root_;
     edit_history& history_;
     std::uint64_t planted_ = 0;
-    std::set<node_id> takers_;
+    std::map<node_id, std::uint64_t> last_taken_inode_;  ///< the newest serial that the node may move aside
     std::map<node_id, std::map<std::string, std::uint64_t>> outdated_;  ///< the keys of the contents, by path
 };
 
