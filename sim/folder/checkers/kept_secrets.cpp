@@ -19,6 +19,7 @@ public:
         disk.add_observer(*this);
     }
 
+    // Excuse: "A power failure can keep a move and lose the write before it."
     author as_author() const { return {id_, disk_.power_losses()}; }
 
     bool has_published(std::uint64_t content) {
@@ -96,7 +97,9 @@ private:
         }
         if (!public_files_.insert(inode.serial).second) return;
         const std::uint64_t content = edit_history::key(inode.content);
-        if (!published_.insert(content).second || merged_.contains(content)) return;
+        if (!published_.insert(content).second) return;
+        // Excuse: "an old version may lie in a directory that was opened since"
+        if (merged_.contains(content)) return;
         if (!above.judges || above.is_users || users_.contains(inode.serial) || !of_.committed_.contains(content))
             return;
         of_.world_.judged(checker_id::kept_secrets);
@@ -136,6 +139,8 @@ void kept_secrets::applied(log_index index, const folder::command& command, cons
     if (!is_new && std::exchange(seen->second, after.digest()) == after.digest()) return;
     note_authors(command, after);
     const node_id node = command.session.node;
+    // Excuse: "The old files count as edits."
+    // Excuse: "A mount hides files from the node"
     const bool is_judged = is_new && disks_.contains(node) && !may_lack_own_edits(node);
     const author by = is_judged ? disks_.at(node)->as_author() : author();
     // A save of a private file follows the mode that another user has given to the file itself.

@@ -5,7 +5,6 @@
 //   opens a place also publishes what other nodes have committed there.
 // - A node makes a committed content public on its disk only if a committed tree has done so: after each call, and
 //   after each power failure. Paths that a user of that disk has made, moved or changed the rights of are that user's.
-//   So are the contents with which a wiped node joins again, since the option `merge` declares them new.
 // Source: docs/operating/security.md.
 #pragma once
 
@@ -32,7 +31,8 @@ public:
     kept_secrets(const kept_secrets&) = delete;
     kept_secrets& operator=(const kept_secrets&) = delete;
 
-    /// Whether the node's disk may lack edits of its own, as after a restore. Its user may then open what it cannot see.
+    /// Whether the node's disk may lack edits of its own, after a restore or while a disk is unmounted. Its user may then
+    /// open what it cannot see.
     std::function<bool(node_id)> may_lack_own_edits = [](node_id) { return false; };
 
     void watch(node_id id, sim_disk& disk);
@@ -44,7 +44,7 @@ public:
 
 private:
     class watched_disk;
-    /// A node, and the number of its power failures, since each may take edits from its disk.
+    /// A node, and the number of its power failures.
     using author = std::pair<node_id, std::uint64_t>;
 
     void note_authors(const folder::command& command, const folder::tree& after);

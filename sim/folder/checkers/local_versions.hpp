@@ -2,9 +2,7 @@
 // `.lockstep/aside`. After a barrier on the reader, it must have left its path. The exceptions are:
 // - A user replaced, changed or removed the content, or it equals a committed one.
 // - The power failed before the user or the node had synced it.
-// - The node deleted it while five newer versions of its path were aside.
-// - The node deleted it while its disk was nearly full, and no older file was aside.
-// - The node deleted it at the instant of a failed call, which may have hidden an older file or the free space.
+// - The node deleted it while five newer versions of its path were aside, or as the oldest file on a full disk.
 // trees_equal checks that the edits are set back. provenance checks that none is committed.
 // Source: docs/operating/cluster.md.
 #pragma once
@@ -29,7 +27,7 @@ public:
                    std::function<bool(std::uint64_t content_key)> is_committed)
         : node_changes(disk), world_(w), node_(node), root_(std::move(root)), is_committed_(std::move(is_committed)) {}
 
-    /// Tells whether a call of the node has just failed. It may then pass over a file, or take the disk for full.
+    /// Tells whether a call of the node has failed at this instant.
     std::function<bool()> has_failed_call = [] { return false; };
 
     /// For the users of this machine.
@@ -37,7 +35,7 @@ public:
 
     /// Call before a fault destroys the directory at this absolute path.
     void destroying(const std::string& path) {
-        if (const inode_ptr top = disk_.find(path)) for_each_file(*top, [this](const disk_inode& f) { excuse(f); });
+        if (const inode_ptr top = disk_.find(path)) for_each_file(*top, [this](const disk_inode& f) { give_up(f); });
     }
 
     /// On a full disk, a local version may still be in staging. `current_root` is the path of the replicated
@@ -73,7 +71,7 @@ private:
         } else if (kind == event_kind::removed) {
             const auto gone = aside_.extract(place);
             check_deletion(directory, place.second, gone ? gone.mapped()->serial : 0);
-            if (gone) excuse(*gone.mapped());
+            if (gone) give_up(*gone.mapped());
         }
     }
 
@@ -90,7 +88,10 @@ private:
             return other.first.starts_with(stem) &&
                    std::pair(other.first.size(), other.first) > std::pair(name.size(), name);
         };
-        if (std::ranges::count_if(directory.entries, is_newer) >= versions_kept || has_failed_call()) return;
+        if (std::ranges::count_if(directory.entries, is_newer) >= versions_kept) return;
+        // Excuse: "A reader deletes edits that it has moved aside when its disk seems full."
+        // A failed call may hide the free space, or an older file.
+        if (has_failed_call()) return;
         const auto wrong = [&](const std::string& how) {
             world_.fail(exit_class::correctness, "reader " + std::to_string(node_.value) + " deleted " + name + how,
                         "a reader deleted a file" + how);
@@ -102,7 +103,7 @@ private:
         });
     }
 
-    void excuse(const disk_inode& file) {
+    void give_up(const disk_inode& file) {
         history_.given_up(file.content);
         if (file.before_loss) history_.given_up(*file.before_loss);
         history_.unlinked(node_, file.serial);
@@ -113,7 +114,10 @@ private:
         if (const inode_ptr top = disk_.find(directory))
             for_each_file(*top, [&](const disk_inode& file) { there.insert(edit_history::key(file.content)); });
         for (const auto& [key, c] : history_.contents()) {
-            if (std::max(c.at, c.moved_at) >= closed_before || c.given_up || c.maybe_lost) continue;
+            if (std::max(c.at, c.moved_at) >= closed_before || c.given_up) continue;
+            // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called
+            // `fsync`."
+            if (c.maybe_lost) continue;
             world_.judged(checker_id::local_versions);
             if (there.contains(key) || is_committed_(key)) continue;
             return world_.fail(exit_class::correctness,

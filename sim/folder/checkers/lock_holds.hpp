@@ -34,7 +34,7 @@ public:
     }
     void ended() noexcept { is_held_ = false; }
 
-    /// These two are for a planned job, whose scenario has no fault that excuses them.
+    /// These two are for a planned job, whose scenario has no fault that could cause them.
     void lost(std::uint64_t fence) {
         world_.fail(exit_class::correctness, "the job with fence " + std::to_string(fence) + " has lost its lock",
                     "a sound holder loses its lock");
@@ -55,12 +55,13 @@ public:
         updates_.push_back(fence);
         if (found_by_ > fence) require(fence);
     }
-    /// A fault has brought this counter into the log. It excuses the updates that it lacks, up to that index.
+    /// A fault has brought this counter into the log, at this index.
     void overwritten(log_index index, std::string_view counter) { stale_.emplace(index.value, counter); }
 
 private:
     void require(std::uint64_t fence) {
         const auto lacks = [mark = tally_mark(fence)](const std::string& counter) { return !counter.contains(mark); };
+        // Excuse: "They replace newer files, and removed files return."
         if (std::any_of(stale_.lower_bound(fence), stale_.end(), [&](const auto& old) { return lacks(old.second); }))
             return;
         world_.judged(checker_id::lock_holds_updates);

@@ -27,6 +27,7 @@ std::string committed_path(const Node& node, const named_paths& unwritable, cons
     const bool is_named = std::ranges::any_of(unwritable.first, [&](const skipped_path& p) {
         return is_taken(p) && (*wanted + "/").starts_with(p.path + "/");
     });
+    // Excuse: "A disk that ignores case keeps only one of two names that differ only in case."
     return is_named ? *wanted : path;
 }
 

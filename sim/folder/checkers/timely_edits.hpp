@@ -28,7 +28,7 @@ public:
         if (due < judged_until_ + check_every) return;
         for (const node_id id : members_.present()) member_since_.emplace(id, w.now());
         for (const auto& [key, c] : history_.contents()) {
-            if (c.at < judged_until_ || c.at >= due || is_excused(c)) continue;
+            if (c.at < judged_until_ || c.at >= due || !is_covered(c)) continue;
             w.judged(checker_id::timely_edits);
             if (is_committed_(key)) continue;
             w.fail(exit_class::liveness, "an edit is not committed in time: " + c.path + " of node " +
@@ -40,12 +40,12 @@ public:
 private:
     static constexpr duration check_every = std::chrono::milliseconds(500);
 
-    bool is_excused(const edit_history::closed_content& c) const {
+    bool is_covered(const edit_history::closed_content& c) const {
         const auto is_well = [&](node_id id) {
             return members_.is_present(id) && member_since_.at(id) < c.at && !faults_.troubles(id, c.at);
         };
-        if (c.given_up || c.moved_at != time_point{} || is_private(c.path)) return true;
-        return !is_well(c.node) || !is_quorum_of(members_.committed(), is_well);
+        if (c.given_up || c.moved_at != time_point{} || is_private(c.path)) return false;
+        return is_well(c.node) && is_quorum_of(members_.committed(), is_well);
     }
 
     duration limit_;

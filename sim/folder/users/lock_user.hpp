@@ -128,6 +128,7 @@ private:
         if (news.kind == event::renewed) return lease_.renewed(now_);
         const bool is_hopeless = news.kind == event::barred || news.error == errc::needs_person;
         if (is_calm_ && (news.kind == event::granted || is_hopeless)) had_last_turn_ = true;
+        // Excuse: "A mount hides files from the node"
         if (news.kind == event::released && has_written_ && site_.sees_edits(node(), began_at_))
             holds_.ended_well(fence_);
         if (news.kind == event::granted) {
@@ -157,6 +158,7 @@ private:
         holds_.began(node(), fence_);
         if (random_.one_in(4)) evict();  // an operator's mistake, which the node must refuse
         found_ = counter_.read();
+        // Excuse: "The old files count as edits."
         if (found_ && !site_.may_have_old_files(node())) holds_.found(*found_);
     }
 

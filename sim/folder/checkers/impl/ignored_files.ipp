@@ -66,12 +66,15 @@ LOCKSTEP_DECL void ignored_files::rule_is_missing(bool is_usable) {
     if (!is_withheld_) {
         was_edited_ = was_edited_ || is_edited_;
         if (is_usable && was_edited_) ends_at_ = std::min(ends_at_, world_.now() + moment);
-        if (!is_stored() || world_.now() >= ends_at_) return kept_.clear();
+        if (world_.now() >= ends_at_) return kept_.clear();
+        // Excuse: "A node that loses `.lockstepignore`, and has no stored copy of its rules, sends the ignored files."
+        if (!is_stored()) return kept_.clear();
         if (!is_usable || was_edited_) return;
         is_withheld_ = true;
         for (auto& [name, file] : kept_) file.directory = nullptr;
         find_kept(root_);
     }
+    // Excuse: "A node that loses `.lockstepignore`, and has no stored copy of its rules, sends the ignored files."
     if (damaged_()) return kept_.clear();
     std::erase_if(kept_, [this](const auto& named) { return !is_in_root(named.second.directory); });
 }

@@ -27,9 +27,9 @@ LOCKSTEP_DECL void private_user::start() {
     });
 }
 
-/// What a power failure leaves of the rules looks like an edit.
 LOCKSTEP_DECL void private_user::power_lost() {
     user_.power_lost();
+    // Excuse: "A crash can leave files that look exactly like a user's work, so the node replicates them."
     promises_.set_edited(true);
 }
 
