@@ -105,7 +105,7 @@ void for_each_number(Result& r, F f) {
     f(r.operations), f(r.unanswered), f(r.undecided), f(r.upgrades), f(r.commands_alone);
     f(r.messages), f(r.elections), f(r.configurations), f(r.cost.allocations);
     f(r.denials_named), f(r.roots_missed), f(r.clocks_off), f(r.races), f(r.barriers), f(r.barriers_late),
-        f(r.past_trees), f(r.past_contents), f(r.log_lines), f(r.log_states), f(r.logs_open);
+        f(r.past_trees), f(r.past_contents), f(r.log_lines), f(r.logs_open);
     f(r.saves), f(r.absent_looks), f(r.armed_calls);
     for (auto& count : r.faults) f(count);
     for_each_chance(r.chances, [&](const char*, auto& count) { f(count); });

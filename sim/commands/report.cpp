@@ -66,7 +66,6 @@ void for_each_count(Result& r, F f) {
     f("past_trees", r.past_trees);
     f("past_contents", r.past_contents);
     f("log_lines", r.log_lines);
-    f("log_states", r.log_states);
     f("logs_open", r.logs_open);
     for (std::size_t k = 0; k < fault_kind_count; ++k) f(fault_grammars[k].name.data(), r.faults[k]);
     for_each_chance(r.chances, f);
@@ -260,7 +259,7 @@ std::string details_of(const totals& all, double seconds) {
     out += "by chance: " + counts([&](auto add) {
                add(s.clocks_off, "clocks skewed from the start"), add(s.races, "edits raced"),
                    add(s.saves, "saves of one file"), add(s.log_lines, "lines written to open logs");
-               add(s.log_states, "observed states of open logs"), add(s.logs_open, "logs never closed");
+               add(s.logs_open, "logs never closed");
                for_each_chance(s.chances, [&](const char* name, std::uint64_t n) { add(n, name); });
            });
     out += "nodes stopped themselves: " + counts([&](auto add) {

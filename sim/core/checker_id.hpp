@@ -64,7 +64,6 @@ namespace lockstep::sim {
     X(local_versions)                                                                                                  \
     X(lock_holds)                                                                                                      \
     X(lock_holds_updates)                                                                                              \
-    X(log_file_checker)                                                                                                \
     X(log_matching)                                                                                                    \
     X(lone_failures)                                                                                                   \
     X(machine_operator)                                                                                                \

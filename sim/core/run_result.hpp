@@ -75,7 +75,6 @@ struct run_result {
     std::uint64_t past_contents = 0;   ///< the same for contents
     std::uint64_t log_lines = 0;       ///< lines written by log writers
     std::uint64_t logs_open = 0;       ///< log writers' files that stayed open to the end
-    std::uint64_t log_states = 0;      ///< states of log writers' files observed on disks
 
     // Turns workload.
     std::uint64_t armed_calls = 0;  ///< the calls, or syncs, that waiting crashes have counted

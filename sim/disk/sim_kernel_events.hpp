@@ -28,6 +28,10 @@ struct kernel_event_options {
     std::uint64_t apart_one_in = 0;    ///< the second half of a rename arrives after the next event
     std::uint64_t halved_one_in = 0;   ///< one half of a rename is dropped
     std::uint64_t refused_one_in = 0;  ///< adding a watch fails as if the watch limit were reached
+
+    /// Whether a read may lack the event of a finished call, without an overflow that says so.
+    bool is_unreliable() const noexcept { return dropped_one_in != 0 || halved_one_in != 0 || apart_one_in != 0; }
+    void make_reliable() noexcept { dropped_one_in = halved_one_in = apart_one_in = 0; }
 };
 
 struct kernel_event_counts {

@@ -13,6 +13,8 @@ namespace lockstep::sim {
 /// asked for it. Call once `s` has all faults.
 inline void draw_spacing(scenario& s, bool may_overlap = true) {
     if (s.workload != workload_kind::folder) return;
+    // Barriers and locks promise nothing on a kernel that loses events, so their users get one like Linux.
+    if (s.tuned.barrier_pause_max != duration::zero() || s.tuned.lock_users != 0) s.tuned.kernel_events.make_reliable();
     const auto upsetting = std::ranges::count_if(s.faults, upsets_recovery, &fault::kind);
     const bool repeats = std::ranges::any_of(s.faults, [](const fault& f) {
         return upsets_recovery(f.kind) && (hits_rare_steps(f.kind) || f.kind == fault_kind::crash_loop);

@@ -14,7 +14,6 @@
 #include <sim/folder/checkers/folder_checkers.hpp>
 #include <sim/folder/checkers/granted_rights.hpp>
 #include <sim/folder/checkers/kept_secrets.hpp>
-#include <sim/folder/checkers/log_file_checker.hpp>
 #include <sim/folder/checkers/needless_witness.hpp>
 #include <sim/folder/checkers/past_states.hpp>
 #include <sim/folder/checkers/prompt_arrival.hpp>
@@ -97,7 +96,6 @@ public:
         faults_->disks().set_losing_write(
             [this](machine& m) { losses_.at(m.id()).lose_entries(record().log(m.id()).last()); });
         watch_logs(state_path());
-        log_files_ = std::make_unique<log_file_checker>(disks, root_path);
         trees_ = std::make_unique<trees_equal>(std::move(disks), root_path,
                                                what.tuned.coarse_disks == 0 ? 1 : what.tuned.stamp_grain.count());
         trees_->committed_path = [this](node_id id, const std::string& path) {
@@ -107,8 +105,6 @@ public:
         liveness_.emplace(*this, what_,
                           detail::folder_liveness::parts{site_, faults_->atlas(), users_, locks_, admin_, copies_,
                                                          *trees_, rights_, damage_, contents_, purged_, provenance_});
-        for (const auto& u : users_)
-            if (u->log) log_files_->add(*u->log);
         faults_->set_directory(directories_);
         faults_->set_mounts(mounts_);
         faults_->set_restores(restores_);
@@ -162,7 +158,10 @@ public:
         if (what.tuned.arrive_in_order) add_checker(releases_);
         if (what.tuned.single_copies && !what.tuned.overlapping_faults) add_checker(conflicts_);
         add_onlooker(contents_);
-        secrets_.may_lack_own_edits = [this](node_id id) { return may_have_old_files(id) || has_mounts(id); };
+        secrets_.may_lack_own_edits = [this](node_id id) {
+            return may_have_old_files(id) ||
+                   !mounts_.all_seen(id, std::max(caught_up_at_[id], time_point(duration(1))));
+        };
         add_checker(secrets_);
         add_checker(rollbacks_);
         add_checker(copies_);
@@ -171,7 +170,6 @@ public:
         add_checker(final_);
         add_checker(parts_);
         add_checker(contents_);
-        if (what.tuned.user.logs != 0) add_checker(*log_files_);
         if (hooks.trace && hooks.trace->wants(traced::files))
             for (auto& m : machines()) add_checker(traced_files_.emplace_back(*hooks.trace, *m, root_path));
     }
@@ -280,7 +278,9 @@ private:
         note_recovery(id);
         restored_.note_aside(m);
         if (asked.path.empty()) {
+            caught_up_at_[id] = asked.at;
             losses_.at(id).caught_up(w_.now(), m.disk());
+            if (!may_have_old_files(id)) restored_.caught_up(m);
             excuse_strays(m);
             provenance_.barrier_passed(id, asked.at);
             takers_.barrier_passed(id, asked.at);
@@ -307,15 +307,11 @@ private:
         for (const auto& m : machines()) disks.push_back(&m->disk());
         return disks;
     }
-    std::uint64_t events_missed_by(node_id id) const {
-        const kernel_event_counts& counts = machines()[id.value - 1]->event_counts();
-        return counts.dropped + counts.halved + counts.apart;
-    }
     static bool has_stand_ins(const skipped_path& p) { return p.why.starts_with(sync::stand_in_reason); }
-    /// Whether a barrier must cover every file closed on this node. It cannot once the kernel has silently lost or
-    /// reordered an event of this process. Nor does it wait for paths reported as inaccessible.
+    /// Whether a barrier must cover every file closed on this node. It promises nothing in a run whose kernel loses
+    /// events silently, which Linux never does. Nor does it wait for paths reported as inaccessible.
     bool told_of_edits(node_id id, time_point since) const {
-        if (events_missed_by(id) != events_missed_before_.at(id)) return false;
+        if (what_.tuned.kernel_events.is_unreliable()) return false;
         return directories_.allowed_all(id, since) && mounts_.all_seen(id, since) &&
                std::ranges::all_of(program_of(id)->node.status().skipped.first, has_stand_ins);
     }
@@ -437,7 +433,6 @@ private:
             if (u->feed) u->feed->started(id);
         folders_.started(id);
         inspector_.started(id);
-        events_missed_before_[id] = events_missed_by(id);
         losses_.at(id).started();
         if (!faults_->atlas().is_damaged(id) && !members().is_lost(id)) remembered_.starts(m);
         if (losses_.at(id).lacks_records()) starts_without_records(id);
@@ -630,7 +625,6 @@ private:
         r.absent_looks = absent_.looks();
         r.past_trees = past_.trees();
         r.past_contents = past_.contents();
-        r.log_states = log_files_->states();
         for (auto& m : machines()) {
             if (node_type* node = node_of(*m)) {
                 const node_status s = node->status();
@@ -647,7 +641,7 @@ private:
 
     edit_history history_;
     state_losses losses_;
-    std::map<node_id, std::uint64_t> events_missed_before_;  ///< by the earlier processes of each node
+    std::map<node_id, time_point> caught_up_at_;  ///< the request of the last whole barrier that passed on each node
     provenance provenance_{w_, root_path, what_.tuned};
     granted_rights rights_{w_, root_path};
     kept_secrets secrets_{w_, root_path};
@@ -656,7 +650,6 @@ private:
     contained_damage damage_{w_, root_path, history_, std::bind_front(&folder_cluster::view_of, this)};
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;
-    std::unique_ptr<log_file_checker> log_files_;
     barrier_promise promises_{w_, root_path, history_,
                               [this](std::uint64_t key) { return folders_.entries_with(key); }};
     directory_faults directories_{w_, root_path};

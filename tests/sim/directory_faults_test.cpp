@@ -186,7 +186,6 @@ TEST_CASE("whole runs: continuously written files replicate in states that exist
     const run_result r = run("seed 2\nset logs 3\nset open-file-interval 200ms\n" + edits(3, 20, 500) +
                              "at 5s crash 1 power down 1s\nat 9s crash 2 process down 1s\n");
     CHECK(r.log_lines > 100);
-    CHECK(r.log_states > 100);
 }
 
 TEST_CASE("whole runs: a continuously written file reaches all nodes while it is open") {

@@ -7,7 +7,6 @@
 #include <sim/folder/users/edit_history.hpp>
 
 #include <memory>
-#include <set>
 #include <string>
 
 namespace lockstep::sim {
@@ -44,8 +43,6 @@ public:
     }
 
     std::string name() const { return std::string(log_prefix) + std::to_string(node_.value); }
-    /// Whether the file ever had this content.
-    bool stood(byte_view content) const { return stood_.contains(checksum(content)); }
     std::uint64_t writes() const noexcept { return writes_; }
     bool has_it_open() const noexcept { return file_ != 0; }
 
@@ -90,10 +87,7 @@ private:
         if (disk_.write_at(file_, over ? random_.below(size - line.size()) : size, as_bytes(line))) note(*inode);
     }
 
-    void note(const disk_inode& inode) {
-        stood_.insert(checksum(inode.content));
-        history_.stood(inode.content);
-    }
+    void note(const disk_inode& inode) { history_.stood(inode.content); }
 
     static constexpr duration look_every = std::chrono::seconds(1);
     static constexpr duration pause_max = std::chrono::milliseconds(200);
@@ -104,7 +98,6 @@ private:
     edit_history& history_;
     std::string root_;
     random_generator random_;
-    std::set<std::uint64_t> stood_;
     std::uint64_t root_serial_ = 0;
     std::uint64_t writes_ = 0;
     sim_disk::fd file_ = 0;
