@@ -162,7 +162,11 @@ private:
     }
 
     void before_end() override {
-        for (auto& [host, checkers] : watches_) checkers.space().check_at_rest(checkers.log_file_bytes());
+        for (auto& [host, checkers] : watches_) {
+            // With tiny pieces and a slow disk, cleaning goes on after the groups have settled.
+            w_.run_until([&] { return checkers.space().is_cleaned(checkers.log_file_bytes()); }, w_.now() + what_.calm);
+            checkers.space().check_at_rest(checkers.log_file_bytes());
+        }
         for (const auto& [group, plan] : planner_.all())
             for (const auto& [host, seat] : plan.seats)
                 if (group != first_group && seat.member.value == what_.tuned.preferred_leader)

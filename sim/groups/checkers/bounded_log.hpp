@@ -36,6 +36,7 @@ public:
 
     /// Under load, the log may hold twice the most bytes that were ever needed, and the copies of one pass.
     void check(std::uint64_t file_bytes) { compare(file_bytes, 3 * peak_bytes_); }
+    bool is_cleaned(std::uint64_t file_bytes) const { return file_bytes <= limit_for(2 * needed_bytes()); }
     /// Call once cleaning has had time to finish.
     void check_at_rest(std::uint64_t file_bytes) { compare(file_bytes, 2 * needed_bytes()); }
 
@@ -60,10 +61,13 @@ private:
         return sum;
     }
 
+    std::uint64_t limit_for(std::uint64_t record_bytes) const {
+        return file_bytes_per_byte * (record_bytes + slack_bytes_) + spare_segments * segment_bytes_;
+    }
+
     void compare(std::uint64_t file_bytes, std::uint64_t record_bytes) {
         world_.judged(checker_id::bounded_log);
-        const std::uint64_t limit =
-            file_bytes_per_byte * (record_bytes + slack_bytes_) + spare_segments * segment_bytes_;
+        const std::uint64_t limit = limit_for(record_bytes);
         if (file_bytes <= limit) return;
         world_.fail(exit_class::correctness, "the log of host " + std::to_string(host_.value) + " takes " +
                                                  std::to_string(file_bytes) + " bytes, and its limit is " +
