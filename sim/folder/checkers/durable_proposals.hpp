@@ -27,9 +27,6 @@ public:
     durable_proposals(const durable_proposals&) = delete;
     durable_proposals& operator=(const durable_proposals&) = delete;
 
-    /// For a node that may send another mode than its disk has. That could be an unsynced mode of another file.
-    void ignore_modes() noexcept { judges_modes_ = false; }
-
     /// Call once for each command of this disk's node.
     void check(log_index index, const folder::command& command) {
         world_.judged(checker_id::durable_proposals);
@@ -52,7 +49,6 @@ private:
         if ((is_new || command.what == write) && is_file && contents_.is_unsynced(edit_history::key(command.hash)))
             return "bytes";
         if ((is_new || command.what == move) && names_.is_unsynced(command.where.name)) return "name";
-        if (!judges_modes_) return {};
         return command.what == set_attributes && command.sets_mode && modes_.is_unsynced(command.mode) ? "mode" : "";
     }
 
@@ -152,7 +148,6 @@ private:
     ledger<std::string> names_;
     std::map<std::uint64_t, std::weak_ptr<disk_inode>> directories_;  ///< with waiting names, by serial
     std::uint64_t breaks_ = 0;                                        ///< power failures, mounts and unmounts
-    bool judges_modes_ = true;
 };
 
 }  // namespace lockstep::sim

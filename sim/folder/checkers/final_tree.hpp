@@ -61,7 +61,6 @@ private:
     const state_losses& losses_;
     std::string root_;
     edit_history& history_;
-    const tunables& tuned_;
 };
 
 }  // namespace lockstep::sim

@@ -323,8 +323,8 @@ struct provenance::watched_node {
     std::map<log_index, std::string> moves;  ///< the new paths of its committed moves of files
     /// Those that may have come after the file's removal. The moved file beats the removal, and so is sent anew.
     std::set<std::string> late_moves;
-    std::set<entry_id> copies;               ///< the conflict copies that its commands have made
-    std::set<entry_id> lost_removals;        ///< the files that an edit has kept it from removing
+    std::set<entry_id> copies;         ///< the conflict copies that its commands have made
+    std::set<entry_id> lost_removals;  ///< the files that an edit has kept it from removing
 };
 
 provenance::provenance(world& w, std::string root, const tunables& tuned)
@@ -388,8 +388,8 @@ std::string provenance::unfounded_change(watched_node& author, const folder::com
     using enum folder::operation;
     const node_id id = command.session.node;
     const bool has_stand_ins = meets_stand_ins(command);
-    if (has_stand_ins) author.syncs.ignore_modes();
-    if (!(may_miss_syncs && may_miss_syncs(id))) author.syncs.check(judged_, command);
+    // A merged mode is not that of the disk, and could pass for the unsynced mode of another file.
+    if (!has_stand_ins || command.what != set_attributes) author.syncs.check(judged_, command);
     if (command.what == remove && destroyed_.erase(command.path) != 0) return {};
 
     const bool is_own_copy = author.copies.contains(command.entry) || has_mark_of(id, command.path);

@@ -46,8 +46,6 @@ public:
     void replaces_destroyed(const std::string& path) { destroyed_.insert(path); }
     /// Call for each barrier that covers all edits from before `asked`.
     void barrier_passed(node_id id, time_point asked);
-    /// Optional. Whether a failed call or an unmount may have kept the node from syncing an edit.
-    std::function<bool(node_id)> may_miss_syncs;
     /// Optional. Gets the mode of each directory that a restarted node brings back.
     std::function<void(std::uint32_t)> returned_after_restart;
     /// Call when a node has installed a snapshot, which replaces the entries after `applied` up to `last`.

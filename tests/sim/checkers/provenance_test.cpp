@@ -18,11 +18,9 @@ using folder::operation;
 struct audited_node : disk_bench {
     explicit audited_node(std::uint64_t number = 1) : disk_bench(number) {
         checker.watch(session.node, disk, all_metadata_parts);
-        checker.may_miss_syncs = [](node_id) { return true; };
         restart();
         write("/data", "a", "old");
         commit(file(operation::create, "a", "old"));
-        disk.sync_volume_of(disk.open_directory(sim_disk::user, "/").value());
     }
 
     void restart() {
@@ -75,6 +73,7 @@ struct audited_node : disk_bench {
     /// All earlier commands must have passed.
     void commit(folder::command c) {
         REQUIRE(verdict().empty());
+        if (syncs_first) disk.sync_volume_of(disk.open_directory(sim_disk::user, "/").value());
         c.session = session;
         c.sequence = sequence++;
         if (c.what == operation::create) c.entry = {session, c.sequence};
@@ -92,6 +91,7 @@ struct audited_node : disk_bench {
     session_id session{node_id(1), 0};
     std::uint64_t sequence = 0;
     log_index index;
+    bool syncs_first = true;
 };
 
 }  // namespace
@@ -212,22 +212,18 @@ TEST_CASE("a save in place of a destroyed version justifies the removal of that 
 TEST_CASE("an edit must be durable before it is committed", "[provenance]") {
     const bool is_synced = GENERATE(false, true);
     audited_node n;
-    n.checker.may_miss_syncs = nullptr;
-    const auto commit = [&](const folder::command& command) {
-        if (is_synced) n.disk.sync_volume_of(n.disk.open_directory(sim_disk::user, "/").value());
-        n.commit(command);
-    };
+    n.syncs_first = is_synced;
     SECTION("bytes") {
         n.write("/data", "a", "new");
-        commit(n.file(operation::write, "a", "new"));
+        n.commit(n.file(operation::write, "a", "new"));
     }
     SECTION("a name") {
         n.rename("/data", "a", "/data", "b");
-        commit(n.move("a", "b"));
+        n.commit(n.move("a", "b"));
     }
     SECTION("a mode") {
         n.chmod("/data", "a", 0600);
-        commit(n.mode("a", 0600));
+        n.commit(n.mode("a", 0600));
     }
     CHECK(n.failed_checker() == (is_synced ? "" : "durable_proposals"));
 }
