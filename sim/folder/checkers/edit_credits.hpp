@@ -125,7 +125,7 @@ public:
         });
     }
 
-    /// The modes that directories at this path have had, at or after a call.
+    /// The modes that inodes at this path have had, at or after a call.
     std::set<std::uint32_t> modes_at(std::string_view path, std::uint64_t since) const {
         std::set<std::uint32_t> modes;
         for (const std::uint64_t inode : paths_.inodes_at(path))
@@ -321,8 +321,7 @@ private:
         for (const metadata_piece& piece : metadata_pieces)
             if (stores(piece.part))
                 accounts_[inode.serial].pieces.emplace(aspect_of(piece), piece.key_in(inode.rights()));
-        if (!inode.is_directory()) return;
-        paths_.add_directory(inode);
+        if (inode.is_directory()) paths_.add_directory(inode);
         auto& modes = accounts_[inode.serial].modes_until;
         for (auto& [mode, until] : modes) until = std::min(until, calls_);
         modes[inode.mode & 01777] = std::numeric_limits<std::uint64_t>::max();

@@ -195,7 +195,12 @@ private:
         const auto of_file = now && !is_directory() ? std::optional(edit_history::key(now->hash)) : std::nullopt;
         if (!has_mode || claim(aspect::mode, command_.mode, of_file)) return {};
         const folder::entry* const old = before_.find(command_.entry);
-        return (old && old->mode == command_.mode) || narrows_first() || keeps_private() ? "" : "a change of the mode";
+        // New ACLs bring their mode along, whose credit an earlier command may have spent.
+        const bool comes_with_acls =
+            (command_.changes.sets & acls_part) != 0 && credits_.modes_at(command_.path, 0).contains(command_.mode);
+        const bool is_founded =
+            (old && old->mode == command_.mode) || comes_with_acls || narrows_first() || keeps_private();
+        return is_founded ? "" : "a change of the mode";
     }
     /// A save loses the rights of group and others if its place is no longer as its author saw it. So does the winner of
     /// a conflict in a closed directory, at the command of the loser.
@@ -211,13 +216,10 @@ private:
         return std::ranges::any_of(command_.parent_modes, folder::detail::is_closed) &&
                command_.parent_modes != folder::detail::modes_above(before_, old->where.parent, path);
     }
-    /// Of a directory's new mode, the part that shuts people out may come first. The credit stays for the rest.
-    /// A file that was kept private gets only that part.
+    /// Of a new mode, the part that shuts people out may come first. The credit stays for the rest. A file in a closed
+    /// directory gets only that part, if another node has shut people out meanwhile.
     // Excuse: "one that shuts people out before the later ones"
     bool narrows_first() const {
-        const folder::entry* const old = before_.find(command_.entry);
-        const bool stays_private = old && ((old->mode | command_.mode) & 0007) == 0;
-        if (is_directory() ? !command_.changes.empty() : !stays_private) return false;
         return std::ranges::any_of(std::views::iota(0u, 02000u), [this](std::uint32_t mode) {
             return folder::detail::wider_for_others(command_.mode, mode) == 0 &&
                    credits_.find(command_.path, aspect::mode, mode);
