@@ -153,9 +153,10 @@ private:
                !context_.committed.find(record.id) && !context_.tracker.has_edit(record.id);
     }
     /// Whether a local directory is a mount point, or leads to one. It cannot be removed, so only its files go aside,
-    /// and it is proposed as a new directory after the taking.
+    /// and it is proposed as a new directory after the taking. But a node that takes its whole directory must send
+    /// nothing of it, so it waits until the cluster has that path, or its operator has unmounted the disk.
     bool stays_for_mount(const sync::local_record& record) const {
-        if (!is_local_directory(record)) return false;
+        if (context_.options.is_reader || !is_local_directory(record)) return false;
         const auto stays = [this](entry_id child) { return stays_for_mount(*local_.find(child)); };
         return record.disk.mount == mount_point::yes || std::ranges::any_of(local_.children(record.id), stays);
     }
@@ -201,8 +202,8 @@ private:
     }
 
     void ended() {
-        context_.node.taken();
         forget_local_mounts();
+        context_.node.taken();
         if (!context_.options.is_reader) ignore_.follow_disk();
         for (postponed_flush& waiting : std::exchange(postponed_, {}))
             flusher_.flush(std::move(waiting.done), std::move(waiting.until));
