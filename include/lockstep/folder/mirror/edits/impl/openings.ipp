@@ -5,6 +5,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/edits/metadata_edits.hpp>
+#include <lockstep/folder/mirror/local/missing_accounts.hpp>
 #include <lockstep/folder/tree/move_order.hpp>
 
 #include <algorithm>
@@ -24,6 +25,10 @@ struct proposed_places {
         return record;
     }
 };
+
+inline bool has_empty_mask(const file_metadata& value) {
+    return value.acls && rights_of(value.acls->access, acl_tag::mask) == 0;
+}
 
 }  // namespace detail
 
@@ -129,8 +134,11 @@ LOCKSTEP_DECL void edit_tracker::narrow_first(const finding& found, std::uint64_
     local_record record = *local_.find(found.entry);
     const std::uint32_t lost_bits = folder::detail::wider_for_others(record.mode, found.mode());
     if (lost_bits == 0) return;
+    const bool had_empty_mask = detail::has_empty_mask(*record.metadata);
     record.mode ^= lost_bits;
     record.metadata = folder::edited(record.metadata, record.mode);
+    // Linux ignores an ACL whose mask is empty, so an account that it shuts out would get the others' rights.
+    if (!had_empty_mask && detail::has_empty_mask(*record.metadata)) record.mode &= ~007u;
     folder::command command = describe(found, folder::operation::set_attributes);
     command.entry = record.id;
     command.where = record.where;
