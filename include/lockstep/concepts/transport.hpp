@@ -32,6 +32,8 @@ inline constexpr std::uint8_t shapes_log_format = 5;
 inline constexpr std::uint8_t revival_log_format = 6;
 /// A node that reads this format takes the committed terms of its peers.
 inline constexpr std::uint8_t terms_log_format = 7;
+/// A node that reads this format tells the sender of a bare number from the name of an account.
+inline constexpr std::uint8_t senders_log_format = 7;
 /// The lowest format that a supported peer reports: a `cluster` of 0.6. Other nodes of 0.6 report 6.
 inline constexpr std::uint8_t oldest_log_format = 5;
 

@@ -381,7 +381,10 @@ private:
         callbacks.progress = [this] { member_.turn_soon(); };
         callbacks.thin = &tree_.spares();
         if (!tree_.part().is_whole()) callbacks.whole_tree = &committed();
-        callbacks.rights = [this] { return replicated_rights{metadata(), top_.holds_back()}; };
+        callbacks.rights = [this] {
+            const bool has_old_peer = member_.members().has_peer_below(senders_log_format);
+            return replicated_rights{metadata(), top_.holds_back(), has_old_peer};
+        };
         callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
         callbacks.catch_up = [this](unique_function<void(bool)> done) {
             member_.read_barrier([done = std::move(done)](bool is_current, log_index) { done(is_current); });

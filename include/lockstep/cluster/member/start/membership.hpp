@@ -245,6 +245,10 @@ public:
     bool has_worked() const noexcept { return worked_; }
     /// The only voter answers itself, and so does a clone of its machine. No peer admits that clone.
     bool has_worked_with_peers() const noexcept { return worked_ && !disks_.empty(); }
+    /// Whether a peer read only older log formats at its last connection. One that this run has not met does not count.
+    bool has_peer_below(std::uint8_t log_format) const {
+        return std::ranges::any_of(formats_, [log_format](const auto& peer) { return peer.second < log_format; });
+    }
 
     void connected(const hello& peer) {
         const auto before = disks_.find(peer.node);

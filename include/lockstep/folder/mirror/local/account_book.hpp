@@ -36,8 +36,8 @@ public:
         : fs_(fs), how_(how), wait_(wait) {}
 
     /// Adds the names. A node that matches numbers sends them too, for the nodes that match names.
-    /// A number without a name gets its `sender`, if there is one.
-    named_metadata for_cluster(file_metadata on_disk, node_id sender = no_node) {
+    /// A number without a name gets its `sender`, if there is one. For `has_old_peer`, see replicated_rights.
+    named_metadata for_cluster(file_metadata on_disk, node_id sender = no_node, bool has_old_peer = false) {
         named_metadata named{std::move(on_disk)};
         named.value.oversized.clear();
         named.value.change_accounts([&](account_kind kind, system_account& a) {
@@ -46,7 +46,8 @@ public:
             if (answer->second) a = *answer->second;
             else named.unanswered.insert({kind, a.number});
             // Where numbers are matched, one that is known to have no name means the same account on all nodes.
-            const bool is_final = answer->second && how_ == owner_matching::numbers;
+            // An old peer would write a stand-in for each file of such an account.
+            const bool is_final = answer->second && (how_ == owner_matching::numbers || has_old_peer);
             if (is_bare(a) && !is_final && sender != no_node) a = folder::bare_number(a.number, sender);
         });
         return named;

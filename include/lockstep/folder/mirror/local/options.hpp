@@ -17,6 +17,7 @@ namespace lockstep {
 struct replicated_rights {
     folder::metadata_scope metadata{};
     bool is_undecided = false;  ///< disk work waits for the top's mode
+    bool has_old_peer = false;  ///< a member would take the sender of a bare number for a name
 };
 
 struct mirror_options {

@@ -53,7 +53,7 @@ public:
         if (now && !is_as_found(*now, found)) return make_error_code(errc::would_block);
         if (!seen || !now) return seen ? now.error() : seen.error();
         if (*seen != *last_.seen) {
-            auto named = accounts_.for_cluster(*seen, request_.rights.metadata.self);
+            auto named = accounts_.for_cluster(*seen, request_.rights.metadata.self, request_.rights.has_old_peer);
             if (!folder::well_formed(named.value)) return make_error_code(errc::too_large);
             last_ = {std::move(*seen), std::move(named.value)};
             last_.unanswered = std::move(named.unanswered);
