@@ -560,12 +560,11 @@ private:
     void changed(entry_id id, log_index index, node_id author = no_node) {
         tracker_.set_holds_ignored(id, false);
         tracker_.gone_everywhere().forget(id);
-        if (const folder::entry* const e = committed_.find(id)) {
-            ignore_.changed(*e);
-            reader_.note_bare_numbers(*e);
-        }
+        const folder::entry* const e = committed_.find(id);
+        if (e) ignore_.changed(*e);
+        if (e) reader_.note_bare_numbers(*e);
         writer_.add(id, index, author);
-        names_.changed(id, committed_.find(id), tracker_.session().node, context_.now());
+        names_.changed(id, e, tracker_.session().node, context_.now());
     }
 
     void finish_flushes() { flusher_.finish(large_reader_, untracks_, accounts_); }
