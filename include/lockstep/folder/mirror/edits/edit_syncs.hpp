@@ -82,6 +82,8 @@ private:
             for (const auto& [device, paths] : paths_by_device) {
                 if (paths.size() < 2) continue;
                 auto near = open_above(*paths.front());
+                // The first path may be the device's mount point, whose parent is on another one.
+                if (near && near->device != device) near = open_above(*paths.back());
                 if (!near || near->device != device) continue;
                 // An error may be that of another program's file, so the fsyncs decide.
                 if (fs_.prefers_volume_sync(near->handle, paths.size()) && fs_.sync_volume(near->handle))
