@@ -4,8 +4,12 @@
 #include <lockstep/os/posix_file_system.hpp>
 #include <tests/os/temporary_directory.hpp>
 
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <csignal>
+#include <cstdint>
 #include <string>
 #include <thread>
 
@@ -29,6 +33,13 @@ struct synced_file {
         struct stat found{};
         REQUIRE(::fstat(reader.native_handle(), &found) == 0);
         return found.st_blocks;
+    }
+    /// False also if the kernel does not tell, as before Linux 6.5.
+    bool has_dirty_pages() const {
+        constexpr long cachestat_call = 451;
+        const std::uint64_t whole_file[2] = {};
+        std::uint64_t pages[5] = {};  // cached, dirty, and three more
+        return ::syscall(cachestat_call, reader.native_handle(), whole_file, pages, 0) == 0 && pages[1] != 0;
     }
 
     testing::temporary_directory directory;
@@ -69,4 +80,45 @@ TEST_CASE("a program that writes while the pages are dirtied again loses no byte
         for (int round = 0; round < 20; ++round) f.fs.dirty_again(f.reader);
     }
     CHECK(f.text() == std::string(f.bytes, 'b'));
+}
+
+TEST_CASE("the kernel writes the pages of a synced file again, also after a program has given up its lease") {
+    const bool has_lease = GENERATE(false, true);
+    synced_file f;
+    REQUIRE(f.fs.write_at(f.writer, 0, as_bytes(std::string(1, 'a'))));
+    if (!f.has_dirty_pages()) return;  // as in a tmpfs
+    {
+        const auto closed = std::move(f.writer);
+    }
+
+    // Another program may sync the whole disk at any moment.
+    bool is_dirty = false;
+    for (int attempt = 0; attempt < 10 && !is_dirty; ++attempt) {
+        REQUIRE(f.fs.sync_file(f.reader));
+        const int fd = f.reader.native_handle();
+        if (has_lease && ::fcntl(fd, F_SETSIG, SIGURG) == 0) (void)::fcntl(fd, F_SETLEASE, F_RDLCK);
+        const std::jthread holder([fd](const std::stop_token& stop) {
+            // A lease that is being broken reads as F_UNLCK.
+            while (::fcntl(fd, F_GETLEASE) == F_RDLCK && !stop.stop_requested()) std::this_thread::yield();
+            (void)::fcntl(fd, F_SETLEASE, F_UNLCK);
+        });
+        f.fs.dirty_again(f.reader);
+        is_dirty = f.has_dirty_pages();
+    }
+    CHECK(is_dirty);
+}
+
+TEST_CASE("a file may shrink while its pages are dirtied again") {
+    synced_file f;
+    const std::string text(f.bytes, 'b');
+    {
+        const std::jthread program([&f, &text](const std::stop_token& stop) {
+            do {
+                (void)f.fs.resize(f.writer, 0);
+                (void)f.fs.write_at(f.writer, 0, as_bytes(text));
+            } while (!stop.stop_requested());
+        });
+        for (int round = 0; round < 50; ++round) f.fs.dirty_again(f.reader);
+    }
+    CHECK(f.text() == text);
 }

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstddef>
 #include <string>
 #include <vector>
@@ -38,6 +39,17 @@ inline descriptor reopen_for_writing(int fd, const std::string& path) {
     const bool has_users_mode = ::fstat(fd, &after) == 0 && after.st_mode != (before.st_mode | S_IWUSR);
     if (!has_users_mode) (void)::fchmod(fd, before.st_mode);
     return opened;
+}
+
+/// No file can be opened for writing while a program such as Samba has a lease on it. The first attempt asks that
+/// program to give the lease up. A blocking open could take 45 s, so this waits for one second.
+inline descriptor reopen_after_lease(int fd, const std::string& path) {
+    constexpr int pause_ms = 10, pauses_max = 100;
+    for (int pauses = 0;; ++pauses) {
+        if (descriptor opened = reopen_for_writing(fd, path); opened || errno != EWOULDBLOCK || pauses == pauses_max)
+            return opened;
+        (void)::poll(nullptr, 0, pause_ms);
+    }
 }
 
 /// Leaves out the pages that are not cached: whatever the disk has for them is what a read returns.
@@ -70,7 +82,7 @@ inline void dirty_cached_data(int fd) {
 
 LOCKSTEP_DECL void posix_file_system::dirty_again(const file& f) {
     const std::string path = "/proc/self/fd/" + std::to_string(f.native_handle());
-    const descriptor writable = detail::reopen_for_writing(f.native_handle(), path);
+    const descriptor writable = detail::reopen_after_lease(f.native_handle(), path);
     if (!writable) return;
     const descriptor events(::inotify_init1(IN_CLOEXEC));
     const bool is_watched = events && ::inotify_add_watch(events.get(), path.c_str(), IN_MODIFY | IN_ATTRIB) >= 0;
@@ -80,6 +92,7 @@ LOCKSTEP_DECL void posix_file_system::dirty_again(const file& f) {
     detail::dirty_cached_data(writable.get());
 
     // The faults have set the mtime, and caused no event. After an event, the new mtime stands for a program's edit.
+    // Only the owner and root may set it back. The new ctime just makes the next scan compare the bytes.
     pollfd changed{events.get(), POLLIN, 0};
     if (!is_watched || !knows_mtime || ::poll(&changed, 1, 0) != 0) return;
     const timespec times[] = {{0, UTIME_OMIT}, before.st_mtim};
