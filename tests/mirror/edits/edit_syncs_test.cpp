@@ -112,6 +112,20 @@ TEST_CASE("an edit that cannot be opened waits until a sync of its device has su
     CHECK(w.survivors()["top/d/g"] == "file 0644 new");
 }
 
+TEST_CASE("many directories of a mounted disk share one sync") {
+    edited_world w;
+    w.make_directory("media");
+    REQUIRE(w.disk().mount(w.disk().make_volume(), "/r/media"));
+    for (int n = 0; n < 40; ++n) {
+        const std::string path = "media/" + std::to_string(n);
+        w.make_directory(path);
+        w.add_names(path);
+    }
+    w.add_names("media");
+    w.box().fail_at_call(5, errc::io_error, &sim::is_sync);
+    CHECK(w.run());
+}
+
 TEST_CASE("an edit does not count as durable while the root cannot be opened") {
     edited_world w;
     w.add_names("top/d");

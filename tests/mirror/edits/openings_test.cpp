@@ -261,6 +261,35 @@ TEST_CASE("of a mode that lets some in and shuts others out, the second part doe
     CHECK(t.log.at("public").mode == 0770);
 }
 
+TEST_CASE("the early part of a directory's mode does not let in a user whom its ACL shuts out") {
+    const auto directory = [](kind what, std::uint32_t mode, acl_entries access) {
+        sync::finding f = tracked::about(what, "d", on_disk(30, file_type::directory, mode));
+        file_metadata value{file_owner{}, file_acls{std::move(access)}};
+        f.metadata.seen = value;
+        value.change_accounts([](account_kind, system_account& a) { a.name = "n" + std::to_string(a.number); });
+        f.metadata.named = value;
+        return f;
+    };
+    const acl_entry denied{acl_tag::user, {1001}, 0}, admitted{acl_tag::user, {1002}, 5}, mask{acl_tag::mask, {}, 5};
+    with_secret t;
+    t.tracker.find(directory(kind::appeared, 0755, {denied, {acl_tag::owning_group, {}, 5}, mask}), t.generation);
+    t.appears("d/f", 31, "text");
+    t.decide();
+
+    sync::finding edit = directory(kind::changed, 0705, {denied, admitted, {acl_tag::owning_group, {}, 0}, mask});
+    edit.entry = t.local("d").id;
+    t.tracker.find(edit, t.generation);
+    t.decide();
+    CHECK(t.log.at("d").mode == 0700);  // the mask is empty now, and so Linux ignores the ACL
+
+    t.waits();
+    t.advances();
+    t.tracker.find(edit, t.generation);
+    t.decide();
+    CHECK(t.log.at("d").mode == 0705);
+    CHECK(t.log.at("d").metadata->acls == edit.metadata.named->acls);
+}
+
 TEST_CASE("a move that lets nobody in waits for no read") {
     const std::string to = GENERATE("public/draft", "private/draft");
     with_secret t;
