@@ -78,7 +78,7 @@ inline void take_real_account(account_kind kind, system_account& now, const loca
     if (!origin.seen->owner || !origin.metadata->owner) return;
     const auto of = [kind](const file_owner& o) { return kind == account_kind::user ? o.user : o.group; };
     const system_account real = of(*origin.metadata->owner);
-    if (origin.fit->missing.contains({kind, real}) && now.number == of(*origin.seen->owner).number) now = real;
+    if (origin.fit.misses(kind, real) && now.number == of(*origin.seen->owner).number) now = real;
 }
 
 /// Rewrites `found` for a file that had the rights of `origin`, or has got them from it. Precondition: `origin.fit`.
@@ -125,7 +125,7 @@ inline bool has_acl_from(const local_record& parent, const file_metadata& seen) 
 }
 
 /// Gives a new path what it would have inherited from the committed rights of `parent`. The bits for others stay as they
-/// are, since nothing tells which of them its creator has asked for. Precondition: `parent.fit`.
+/// are, since nothing tells which of them its creator has asked for.
 inline void merge_with_parent(finding& found, const local_record& parent) {
     const file_metadata& seen = *found.metadata.seen;
     if (!seen.owner || !parent.seen->acls || !parent.metadata->acls) return;
@@ -144,7 +144,7 @@ inline void merge_with_parent(finding& found, const local_record& parent) {
 }
 
 /// Rewrites `found` for a new file that a save has put in the place of `old`. Its program may have copied some rights from
-/// `old`, and left others as they were inherited. Precondition: `old.fit` and `parent.fit`.
+/// `old`, and left others as they were inherited. Precondition: `old.fit`.
 inline void merge_saved_file(finding& found, const local_record& old, const local_record& parent) {
     const file_metadata& seen = *found.metadata.seen;
     file_owner owner = *found.metadata.named->owner;
@@ -156,7 +156,7 @@ inline void merge_saved_file(finding& found, const local_record& old, const loca
     else merge_with_origin(found, old);
     found.metadata.named = found.metadata.named->with(owner_part, {.owner = std::move(owner)});
     rights_fit both = *old.fit;
-    both.missing.insert(parent.fit->missing.begin(), parent.fit->missing.end());
+    if (parent.fit) both.missing.insert(parent.fit->missing.begin(), parent.fit->missing.end());
     found.metadata.fit = shared_fit(std::move(both));
     found.metadata.needs_fit = true;
 }
@@ -229,7 +229,7 @@ inline std::optional<finding> with_real_rights(const finding& found, const local
     finding real = found;
     const bool is_saved = old && old->fit && found.metadata.seen->owner && !same_inode(old->disk, found.disk);
     const known_record parent = is_saved ? local.find_path(split_path(found.path).parent) : std::nullopt;
-    if (parent && parent->fit) {
+    if (parent && (parent->fit || has_acl_from(*parent, *found.metadata.seen))) {
         merge_saved_file(real, *old, *parent);
     } else if (old && old->fit) {
         merge_with_origin(real, *old);
