@@ -89,21 +89,10 @@ public:
         is_stale_ = true;
         if (disk_.actor() == sim_disk::user) ++user_changes_;
     }
-    /// No later process can tell that a user's bytes have missed the disk. A later sync does not write them either.
-    // Excuse: "A disk damages a file or fails to sync it"
-    void synced(const disk_inode& file) override {
-        is_stale_ = true;
-        if (!failed_syncs_.contains(file.serial) || !is_of_thin_size(file)) return;
-        if (!file.durable || *file.durable == file.content) return;
-        for (const content_hash& chunk : contents_.cut(file.content).chunks) changed_at_[chunk] = never;
-    }
-    void sync_failed(const disk_inode& file) override {
-        if (users_files_.contains(file.serial)) failed_syncs_.insert(file.serial);
-        synced(file);
-    }
+    void synced(const disk_inode&) override { is_stale_ = true; }
+    void sync_failed(const disk_inode&) override { is_stale_ = true; }
     void altering(const disk_inode& file, alteration how) override {
         if (disk_.actor() != sim_disk::user) return;
-        users_files_.insert(file.serial);
         if (std::max(file.content.size(), file.synced_bytes().size()) < thin_bytes_min_) return;
         const time_point at = how == alteration::decay ? never : world_.now();  // a node need never notice that
         for (const byte_view bytes : {byte_view(file.content), file.synced_bytes()})
@@ -225,8 +214,6 @@ private:
     std::map<std::uint64_t, known_file> files_;
     map_by_hash<std::array<std::size_t, 5>> counts_;  ///< for each reach; keys are never erased
     map_by_hash<time_point> changed_at_;              ///< by chunk, while it is excused
-    std::set<std::uint64_t> users_files_;             ///< the serial numbers of the files that users have changed
-    std::set<std::uint64_t> failed_syncs_;            ///< those of them whose sync has failed
     std::set<std::uint64_t> builds_;                  ///< the serial numbers of the writer's large files in staging
     std::vector<const disk_inode*> parts_;
     std::uint64_t surveys_ = 0, power_losses_ = 0, user_changes_ = 0;
