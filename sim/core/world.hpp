@@ -272,6 +272,9 @@ private:
     std::uint64_t before_;
 };
 
+/// Such as "node 3".
+inline std::string node_name(node_id id) { return "node " + std::to_string(id.value); }
+
 /// A random delay in [low, high].
 inline duration draw(random_generator& random, duration low, duration high) {
     return duration(static_cast<duration::rep>(

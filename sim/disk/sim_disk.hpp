@@ -45,9 +45,13 @@ struct name_edit {
 /// Receives each directory change, as inotify does.
 class disk_observer {
 public:
+    disk_observer() = default;
     virtual ~disk_observer() = default;
-    virtual void changed(const disk_inode& directory, event_kind kind, bool is_directory, std::uint32_t cookie,
-                         std::string_view name) = 0;
+    disk_observer(const disk_observer&) = delete;
+    disk_observer& operator=(const disk_observer&) = delete;
+
+    virtual void changed(const disk_inode& /*directory*/, event_kind, bool /*is_directory*/, std::uint32_t /*cookie*/,
+                         std::string_view /*name*/) {}
     /// Called when a file changes through any of its hard links.
     virtual void file_changed(const disk_inode&, event_kind) {}
     /// Called before a regular file gets other bytes, or loses a name.

@@ -25,8 +25,6 @@ public:
         machine_.disk().add_observer(*this);
     }
     ~files_trace() override { machine_.disk().remove_observer(*this); }
-    files_trace(const files_trace&) = delete;
-    files_trace& operator=(const files_trace&) = delete;
 
     void after_event(world&) override {
         // A start or a crash clears the node's state in the trace, and a power failure changes files without an event.

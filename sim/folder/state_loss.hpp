@@ -20,8 +20,6 @@ namespace lockstep::sim {
 class state_loss final : public disk_observer {
 public:
     state_loss(sim_disk& disk, content::chunking cuts) : cuts_(cuts) { disk.add_observer(*this); }
-    state_loss(const state_loss&) = delete;
-    state_loss& operator=(const state_loss&) = delete;
 
     // --- events ---
 
@@ -81,7 +79,6 @@ private:
     enum class records : std::uint8_t { whole, lost, being_rebuilt };
     using byte_range = std::pair<std::uint64_t, std::uint64_t>;
 
-    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
     /// A misdirected write is known before its records, and a damaged header costs later records too.
     void inode_changed(const disk_inode& file, inode_change) override {
         if (hits_.contains(file.serial)) find_damaged_records(file);

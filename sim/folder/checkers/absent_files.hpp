@@ -31,9 +31,8 @@ public:
             world_.judged(checker_id::absent_files);
             ++looks_;
             if (kept.contains(edit_history::key(file.content))) return;
-            world_.fail(exit_class::correctness,
-                        "the content that node " + std::to_string(c->node.value) + " closed as " + c->path +
-                            " was removed while it was hidden from node " + std::to_string(node.value));
+            world_.fail(exit_class::correctness, "the content that " + node_name(c->node) + " closed as " + c->path +
+                                                     " was removed while it was hidden from " + node_name(node));
         });
     }
     std::uint64_t looks() const noexcept { return looks_; }

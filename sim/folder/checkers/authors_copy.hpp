@@ -58,9 +58,9 @@ private:
         for (const auto& [id, since] : voter_since_) {
             disk_chunks* const voter = disk_(id, c.first);
             if (!voter || id == c.author || since > c.first || voter->has_or_is_excused(chunk)) continue;
-            w.fail(exit_class::correctness, "node " + std::to_string(c.author.value) + " has no private copy of its " +
-                                                c.path + ", committed at index " + std::to_string(c.first.value) +
-                                                ", although node " + std::to_string(id.value) + " lacks it");
+            w.fail(exit_class::correctness, node_name(c.author) + " has no private copy of its " + c.path +
+                                                ", committed at index " + std::to_string(c.first.value) +
+                                                ", although " + node_name(id) + " lacks it");
         }
     }
 

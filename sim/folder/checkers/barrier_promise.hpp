@@ -78,9 +78,9 @@ public:
             const bool is_rewritten = c.moved_on != no_node && c.moved_on != node && committed_(key) > wanted;
             if (is_rewritten && std::ranges::any_of(there, has)) continue;
             return world_.fail(exit_class::correctness,
-                               "a barrier" + (q.path.empty() ? "" : " for " + q.path) + " passed on node " +
-                                   std::to_string(node.value) + " without the content previously closed there as " +
-                                   c.path + " (" + std::to_string(c.bytes) + " bytes)" +
+                               "a barrier" + (q.path.empty() ? "" : " for " + q.path) + " passed on " +
+                                   node_name(node) + " without the content previously closed there as " + c.path +
+                                   " (" + std::to_string(c.bytes) + " bytes)" +
                                    (wanted > 1 ? ", under " + std::to_string(wanted) + " names" : ""));
         }
     }
@@ -95,7 +95,7 @@ public:
         const bool is_in_staging = named.contains(folder::reserved_name);
         if (named == "the directory" || is_in_staging || folder::overlaps(named, q.path)) return;
         world_.fail(exit_class::correctness,
-                    "a barrier for " + q.path + " failed on node " + std::to_string(node.value) + " for " + named,
+                    "a barrier for " + q.path + " failed on " + node_name(node) + " for " + named,
                     "a barrier fails for a trouble outside its path");
     }
 

@@ -27,8 +27,6 @@ public:
     chunks_before_apply(world& w, std::function<bool(node_id, const content_hash&)> holds, needed_chunks needed = {},
                         std::function<bool(node_id, log_index, std::uint64_t)> is_excused = {})
         : world_(w), holds_(std::move(holds)), needed_(needed), is_excused_(std::move(is_excused)) {}
-    chunks_before_apply(const chunks_before_apply&) = delete;
-    chunks_before_apply& operator=(const chunks_before_apply&) = delete;
 
     /// Optional. Tells whether users have destroyed a chunk on all members.
     std::function<bool(const content_hash&)> is_destroyed;
@@ -51,9 +49,8 @@ public:
             return holds_(node, name) || (is_destroyed && is_destroyed(name));
         };
         if (needed_.of(*command).all(is_accounted_for)) return;
-        world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " applies index " +
-                                                 std::to_string(e.index.value) + " without the chunks of " +
-                                                 command->path);
+        world_.fail(exit_class::correctness, node_name(node) + " applies index " + std::to_string(e.index.value) +
+                                                 " without the chunks of " + command->path);
     }
 
     /// The number of applied commands whose chunks were checked.

@@ -3,7 +3,7 @@
 // Source: docs/internals/traps.md, "The watched directory" 19.
 #pragma once
 
-#include <sim/folder/checkers/node_changes.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 
 #include <set>
 #include <string>
@@ -11,12 +11,11 @@
 
 namespace lockstep::sim {
 
-class confinement final : public node_changes {
+class confinement final : public disk_checker {
 public:
     /// `root` is the absolute path of the node's directory, which must exist. `state` is a separate state directory.
     confinement(world& w, sim_disk& disk, node_id node, std::string root, inode_ptr state = {})
-        : node_changes(disk), world_(w), node_(node), root_(std::move(root)), top_(disk.find(root_)),
-          state_(std::move(state)) {}
+        : disk_checker(w, disk, node, std::move(root)), top_(disk.find(root_)), state_(std::move(state)) {}
 
 private:
     void node_changed(const disk_inode& directory, event_kind kind, bool, std::string_view name) override {
@@ -37,14 +36,10 @@ private:
         const auto changed = directory.entries.find(name);
         if (changed != directory.entries.end() && changed->second == top_) return;
         if (directory.links == 0) return;  // an unlinked directory is invisible
-        world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " changed " +
-                                                 path_on(disk_, directory).value_or("?") + "/" + std::string(name) +
-                                                 ", outside of its directory " + root_);
+        wrong("changed " + path_on(disk_, directory).value_or("?") + "/" + std::string(name) +
+              ", outside of its directory " + root_);
     }
 
-    world& world_;
-    node_id node_;
-    std::string root_;
     inode_ptr top_;
     inode_ptr state_;
     std::uint64_t last_inside_ = 0;  ///< cache: serial of the last directory found inside the root

@@ -52,8 +52,8 @@ public:
         };
         world_.judged(checker_id::contained_damage);
         if (std::ranges::any_of(watched_, is_spread))
-            world_.fail(exit_class::correctness, "node " + std::to_string(command->session.node.value) +
-                                                     " took the damage of " + command->path + " for an edit");
+            world_.fail(exit_class::correctness,
+                        node_name(command->session.node) + " took the damage of " + command->path + " for an edit");
         // From now on, the bytes are a file like any other.
         for (watched& file : watched_) file.is_committed = file.is_committed || file.bad == command->hash;
     }

@@ -40,8 +40,6 @@ public:
         : world_(w), disk_(disk), contents_(contents), thin_bytes_min_(thin_bytes_min) {
         disk.add_observer(*this);
     }
-    disk_chunks(const disk_chunks&) = delete;
-    disk_chunks& operator=(const disk_chunks&) = delete;
 
     static bool is_twin(std::string_view staged_name) { return staged_name.contains("twin-"); }
 

@@ -3,7 +3,7 @@
 // Source: docs/internals/architecture.md, "The way of an edit".
 #pragma once
 
-#include <sim/folder/checkers/node_changes.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -13,10 +13,9 @@
 
 namespace lockstep::sim {
 
-class durable_arrivals final : public node_changes {
+class durable_arrivals final : public disk_checker {
 public:
-    durable_arrivals(world& w, sim_disk& disk, node_id node, std::string root)
-        : node_changes(disk), world_(w), node_(node), root_(std::move(root)) {}
+    using disk_checker::disk_checker;
 
 private:
     void altering(const disk_inode& file, alteration) override {
@@ -30,16 +29,12 @@ private:
         if (kind == event_kind::modified) written_.insert(file.serial);
         if (kind != event_kind::moved_to && kind != event_kind::created) return;
         const std::string path = path_on(disk_, directory).value_or("") + "/" + std::string(name);
-        if (!is_below(path, root_) || path.contains("/.lockstep/") || written_.erase(file.serial) == 0) return;
+        if (!folder::is_within(path, root_) || path.contains("/.lockstep/") || written_.erase(file.serial) == 0) return;
         world_.judged(checker_id::durable_arrivals);
         if (!std::ranges::equal(file.synced_bytes(), file.content))
-            world_.fail(exit_class::correctness,
-                        "node " + std::to_string(node_.value) + " shows " + path + " before its bytes are durable");
+            wrong("shows " + path + " before its bytes are durable");
     }
 
-    world& world_;
-    node_id node_;
-    std::string root_;
     std::set<std::uint64_t> written_;  ///< the serials of files that users have not seen since the node wrote to them
 };
 

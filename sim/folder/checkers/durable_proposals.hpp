@@ -24,8 +24,6 @@ namespace lockstep::sim {
 class durable_proposals final : public disk_observer {
 public:
     durable_proposals(world& w, sim_disk& disk) : world_(w), disk_(disk) { disk.add_observer(*this); }
-    durable_proposals(const durable_proposals&) = delete;
-    durable_proposals& operator=(const durable_proposals&) = delete;
 
     /// Call once for each command of this disk's node.
     void check(log_index index, const folder::command& command) {
@@ -34,8 +32,8 @@ public:
         if (part.empty()) return;
         const std::string kind = "committed an edit before it had synced its " + part;
         world_.fail(exit_class::correctness,
-                    "node " + std::to_string(command.session.node.value) + " " + kind + ": " + command.path +
-                        ", at index " + std::to_string(index.value),
+                    node_name(command.session.node) + " " + kind + ": " + command.path + ", at index " +
+                        std::to_string(index.value),
                     kind);
     }
 
@@ -80,8 +78,6 @@ private:
 
     /// A key for the ledgers that is no inode's serial.
     static std::uint64_t removals_in(std::uint64_t directory) { return ~directory; }
-
-    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
 
     void inode_changed(const disk_inode& inode, inode_change how) override {
         follow_disk();

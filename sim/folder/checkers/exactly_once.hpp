@@ -34,15 +34,13 @@ public:
     /// `after` are digests of its state.
     void applied(node_id node, const numbered_entry& e, session_mark kept, std::uint64_t before, std::uint64_t after) {
         const verdict v = judge(e);
-        const std::string what =
-            "session " + std::to_string(e.session.number) + " of node " + std::to_string(e.session.node.value);
+        const std::string what = "session " + std::to_string(e.session.number) + " of " + node_name(e.session.node);
         world_.judged(checker_id::exactly_once);
         if (kept != v.after)
             wrong(node,
                   "has " + std::to_string(kept.last) + " as the last command of session " +
-                      std::to_string(kept.number) + " of node " + std::to_string(e.session.node.value) +
-                      ", but should have " + std::to_string(v.after.last) + " of session " +
-                      std::to_string(v.after.number) + ",",
+                      std::to_string(kept.number) + " of " + node_name(e.session.node) + ", but should have " +
+                      std::to_string(v.after.last) + " of session " + std::to_string(v.after.number) + ",",
                   e.index);
         if (!v.counts && before != after)
             wrong(node,

@@ -46,8 +46,7 @@ public:
         });
         for (const failed_sync& f : failed_)
             if (goes_on(f))
-                w.fail(exit_class::correctness,
-                       "node " + std::to_string(f.who->node.value) + " goes on after a failed sync of " + f.path);
+                w.fail(exit_class::correctness, node_name(f.who->node) + " goes on after a failed sync of " + f.path);
     }
 
 private:

@@ -43,7 +43,7 @@ public:
         else offer_.due = std::min(offer_.due, world_.now() + limit_);
         logged_ = log.last();
         if (world_.now() <= offer_.due) return;
-        world_.fail(exit_class::liveness, "the log of node " + std::to_string(node_.value) +
+        world_.fail(exit_class::liveness, "the log of " + node_name(node_) +
                                               " waits for the bytes of a committed file after index " +
                                               std::to_string(logged_.value));
     }

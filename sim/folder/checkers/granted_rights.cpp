@@ -1,8 +1,8 @@
 #include <sim/folder/checkers/granted_rights.hpp>
 
 #include <sim/folder/checkers/committed_rights.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 #include <sim/folder/checkers/known_paths.hpp>
-#include <sim/folder/checkers/node_changes.hpp>
 #include <sim/folder/users/edit_history.hpp>
 #include <sim/folder/users/rights_edits.hpp>
 
@@ -54,12 +54,10 @@ struct granted_rights::versions {
     std::map<entry_id, std::vector<version>> of_entry;
 };
 
-class granted_rights::watched_disk final : public disk_observer {
+class granted_rights::watched_disk final : public disk_checker {
 public:
     watched_disk(granted_rights& of, node_id id, sim_disk& disk, metadata_parts parts)
-        : world_(of.world_), root_(of.root_), committed_(*of.versions_), id_(id), disk_(disk), parts_(parts) {
-        disk.add_observer(*this);
-    }
+        : disk_checker(of.world_, disk, id, of.root_), committed_(*of.versions_), parts_(parts) {}
 
     void applied(log_index index) { applied_ = std::max(applied_, index); }
 
@@ -109,12 +107,10 @@ private:
         return at != nullptr;
     }
 
-    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
-
     void names_changed(std::span<const name_edit> edits) override {
         for (const name_edit& e : edits) {
             const std::string path = path_on(disk_, *e.directory).value_or("") + "/" + e.name;
-            if (!is_below(path, root_) || (path + "/").find("/.lockstep/") != path.npos) continue;
+            if (!folder::is_within(path, root_) || (path + "/").find("/.lockstep/") != path.npos) continue;
             const std::optional<std::uint64_t> replaced = replaced_by_node(e, path);
             if (!e.after) continue;
             const auto [known, is_new] = inodes_.try_emplace(e.after->serial);
@@ -205,14 +201,10 @@ private:
         const std::string kind = "grants more than any of its versions " + when;
         world_.fail(exit_class::correctness, on_node(of.path) + " " + kind + ": " + inode.rights().text(), kind);
     }
-    std::string on_node(const std::string& path) const { return path + " on node " + std::to_string(id_.value); }
+    std::string on_node(const std::string& path) const { return path + " on " + node_name(node_); }
 
-    world& world_;
-    const std::string& root_;
     const std::string solo_path_ = root_ + "/" + solo_name;
     versions& committed_;
-    node_id id_;
-    const sim_disk& disk_;
     metadata_parts parts_;
     log_index applied_;                     ///< the highest of all the node's processes
     std::map<std::uint64_t, past> inodes_;  ///< by serial

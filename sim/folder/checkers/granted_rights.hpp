@@ -23,8 +23,6 @@ class granted_rights {
 public:
     granted_rights(world& w, std::string root);
     ~granted_rights();
-    granted_rights(const granted_rights&) = delete;
-    granted_rights& operator=(const granted_rights&) = delete;
 
     /// The node applies `parts`, and its disk stores them.
     void watch(node_id id, sim_disk& disk, metadata_parts parts);

@@ -44,9 +44,7 @@ private:
         return std::ranges::all_of(content::decode_manifest(manifest.view()).value().refs,
                                    [this](const content::chunk_ref& r) { return chunks_.has_or_is_excused(r.hash); });
     }
-    void wrong(const std::string& what) {
-        world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " " + what);
-    }
+    void wrong(const std::string& what) { world_.fail(exit_class::correctness, node_name(node_) + " " + what); }
 
     world& world_;
     node_id node_;

@@ -1,6 +1,6 @@
 #include <sim/folder/checkers/kept_secrets.hpp>
 
-#include <sim/folder/checkers/node_changes.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 #include <sim/folder/users/edit_history.hpp>
 
 #include <span>
@@ -13,14 +13,12 @@ constexpr std::uint32_t others_read = 04, others_enter = 01;
 
 }  // namespace
 
-class kept_secrets::watched_disk final : public disk_observer {
+class kept_secrets::watched_disk final : public disk_checker {
 public:
-    watched_disk(kept_secrets& of, node_id id, sim_disk& disk) : of_(of), id_(id), disk_(disk) {
-        disk.add_observer(*this);
-    }
+    watched_disk(kept_secrets& of, node_id id, sim_disk& disk) : disk_checker(of.world_, disk, id, of.root_), of_(of) {}
 
     // Excuse: "A power failure can keep a move and lose the write before it."
-    author as_author() const { return {id_, disk_.power_losses()}; }
+    author as_author() const { return {node_, disk_.power_losses()}; }
 
     bool has_published(std::uint64_t content) {
         if (!published_.contains(content)) look_at_all(/*judges=*/false);  // a mount brings files without a call
@@ -28,7 +26,7 @@ public:
     }
 
     void merges() {
-        if (const inode_ptr top = disk_.find(of_.root_))
+        if (const inode_ptr top = disk_.find(root_))
             for_each_file(*top, [this](const disk_inode& file) { merged_.insert(edit_history::key(file.content)); });
     }
 
@@ -43,8 +41,6 @@ private:
         bool is_users = false;
         bool judges = false;
     };
-
-    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
 
     void names_changed(std::span<const name_edit> edits) override {
         for (const name_edit& e : edits) {
@@ -66,18 +62,18 @@ private:
     }
 
     void look_at_all(bool judges) {
-        if (const inode_ptr top = disk_.find(of_.root_))
+        if (const inode_ptr top = disk_.find(root_))
             for (const auto& [name, inode] : top->entries) look(*inode, name, {.judges = judges});
     }
 
     void look_in(const disk_inode& directory, const std::string& name, const disk_inode& inode) {
         const std::string path = path_on(disk_, directory).value_or("") + "/" + name;
-        if (!path.starts_with(of_.root_ + "/") || path.contains("/.lockstep/")) return;
+        if (!path.starts_with(root_ + "/") || path.contains("/.lockstep/")) return;
         way above{.judges = disk_.actor() != sim_disk::user};
-        const inode_ptr top = disk_.find(of_.root_);
+        const inode_ptr top = disk_.find(root_);
         for (const disk_inode* at = &directory; at && at != top.get(); at = at->parent.lock().get())
             above = through(*at, above);
-        look(inode, path.substr(of_.root_.size() + 1), above);
+        look(inode, path.substr(root_.size() + 1), above);
     }
 
     /// The top directory of a mounted disk has the mode that its owner gave it.
@@ -102,15 +98,13 @@ private:
         if (merged_.contains(content)) return;
         if (!above.judges || above.is_users || users_.contains(inode.serial) || !of_.committed_.contains(content))
             return;
-        of_.world_.judged(checker_id::kept_secrets);
+        world_.judged(checker_id::kept_secrets);
         if (of_.published_.contains(content)) return;
         const std::string kind = "shows everybody a content that no committed tree has shown them";
-        of_.world_.fail(exit_class::correctness, path + " on node " + std::to_string(id_.value) + " " + kind, kind);
+        world_.fail(exit_class::correctness, path + " on " + node_name(node_) + " " + kind, kind);
     }
 
     kept_secrets& of_;
-    node_id id_;
-    const sim_disk& disk_;
     std::uint64_t power_losses_ = 0;
     // By serial:
     std::set<std::uint64_t> users_;  ///< what a user has made, moved or given a mode
@@ -184,8 +178,7 @@ void kept_secrets::visit(const folder::tree& after, entry_id directory, bool is_
         world_.judged(checker_id::kept_secrets);
         if (disks_.at(by->first)->has_published(content)) return;
         const std::string kind = "is committed as public with a content that its author has never shown";
-        world_.fail(exit_class::correctness,
-                    *after.path_of(e.id) + " of node " + std::to_string(by->first.value) + " " + kind, kind);
+        world_.fail(exit_class::correctness, *after.path_of(e.id) + " of " + node_name(by->first) + " " + kind, kind);
     });
 }
 

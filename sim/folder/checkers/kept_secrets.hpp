@@ -28,8 +28,6 @@ class kept_secrets final : public checker {
 public:
     kept_secrets(world& w, std::string root);
     ~kept_secrets() override;
-    kept_secrets(const kept_secrets&) = delete;
-    kept_secrets& operator=(const kept_secrets&) = delete;
 
     /// Whether the node's disk may lack edits of its own, after a restore or while a disk is unmounted. Its user may then
     /// open what it cannot see.

@@ -8,7 +8,7 @@
 #pragma once
 
 #include <sim/core/world.hpp>
-#include <sim/folder/checkers/node_changes.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 #include <sim/folder/users/edit_history.hpp>
 
 #include <algorithm>
@@ -21,11 +21,11 @@
 namespace lockstep::sim {
 
 /// Watches one machine.
-class local_versions final : public node_changes {
+class local_versions final : public disk_checker {
 public:
     local_versions(world& w, sim_disk& disk, node_id node, std::string root,
                    std::function<bool(std::uint64_t content_key)> is_committed)
-        : node_changes(disk), world_(w), node_(node), root_(std::move(root)), is_committed_(std::move(is_committed)) {}
+        : disk_checker(w, disk, node, std::move(root)), is_committed_(std::move(is_committed)) {}
 
     /// Tells whether a call of the node has failed at this instant.
     std::function<bool()> has_failed_call = [] { return false; };
@@ -92,14 +92,14 @@ private:
         // Excuse: "A reader deletes edits that it has moved aside when its disk seems full."
         // A failed call may hide the free space, or an older file.
         if (has_failed_call()) return;
-        const auto wrong = [&](const std::string& how) {
+        const auto deleted = [&](const std::string& how) {
             world_.fail(exit_class::correctness, "reader " + std::to_string(node_.value) + " deleted " + name + how,
                         "a reader deleted a file" + how);
         };
-        if (directory.pool->available_bytes() >= little_room_bytes) return wrong(" although it has room");
+        if (directory.pool->available_bytes() >= little_room_bytes) return deleted(" although it has room");
         if (!moved_ns_.contains(serial)) return;  // a symlink
         for_each_file(*aside_above(directory), [&](const disk_inode& other) {
-            if (other.serial != serial && other.ctime_ns < moved_ns_.at(serial)) wrong(" before an older one");
+            if (other.serial != serial && other.ctime_ns < moved_ns_.at(serial)) deleted(" before an older one");
         });
     }
 
@@ -128,9 +128,6 @@ private:
         }
     }
 
-    world& world_;
-    node_id node_;
-    std::string root_;
     std::function<bool(std::uint64_t)> is_committed_;
     edit_history history_;
     std::map<std::uint64_t, std::int64_t> moved_ns_;  ///< by serial: the ctime of each file before the node deleted it

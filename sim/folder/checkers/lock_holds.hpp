@@ -23,7 +23,7 @@ public:
     explicit lock_holds(world& w) : world_(w) {}
 
     void began(node_id node, std::uint64_t fence) {
-        const std::string who = "node " + std::to_string(node.value) + " begins with fence " + std::to_string(fence);
+        const std::string who = node_name(node) + " begins with fence " + std::to_string(fence);
         if (fence_ != 0) world_.judged(checker_id::lock_holds);
         if (is_held_)
             world_.fail(exit_class::correctness, who + " while " + std::to_string(fence_) + " holds", "two holders");
@@ -40,7 +40,7 @@ public:
                     "a sound holder loses its lock");
     }
     void unanswered(node_id node) {
-        world_.fail(exit_class::correctness, "a request that does not wait hangs on node " + std::to_string(node.value),
+        world_.fail(exit_class::correctness, "a request that does not wait hangs on " + node_name(node),
                     "a request for a lock hangs");
     }
 

@@ -3,7 +3,7 @@
 // Source: docs/internals/decisions/0035-stored-once.md.
 #pragma once
 
-#include <sim/core/world.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 #include <sim/folder/checkers/disk_chunks.hpp>
 
 #include <functional>
@@ -11,19 +11,14 @@
 
 namespace lockstep::sim {
 
-/// Must live until the disk's last change.
-class never_destroys final : public disk_observer {
+class never_destroys final : public disk_checker {
 public:
     /// Tells whether the node must keep the content with this hash now.
     using need = std::function<bool(const content_hash&)>;
 
     never_destroys(world& w, node_id node, sim_disk& disk, disk_chunks& chunks, const chunked_contents& contents,
                    need is_needed)
-        : world_(w), node_(node), disk_(disk), chunks_(chunks), contents_(contents), is_needed_(std::move(is_needed)) {
-        disk.add_observer(*this);
-    }
-    never_destroys(const never_destroys&) = delete;
-    never_destroys& operator=(const never_destroys&) = delete;
+        : disk_checker(w, disk, node), chunks_(chunks), contents_(contents), is_needed_(std::move(is_needed)) {}
 
     /// A twin is no copy, so a file is destroyed when it becomes one.
     void changed(const disk_inode& directory, event_kind kind, bool, std::uint32_t, std::string_view name) override {
@@ -57,15 +52,11 @@ private:
         for (const content_hash& hash : contents_.with(chunk)) {
             if (!is_needed_(hash)) continue;
             const chunked_content& c = *contents_.find(hash);
-            world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " destroys " + where +
-                                                     " with its last durable copy of a chunk of " + c.path +
-                                                     ", committed at index " + std::to_string(c.first.value));
+            wrong("destroys " + where + " with its last durable copy of a chunk of " + c.path +
+                  ", committed at index " + std::to_string(c.first.value));
         }
     }
 
-    world& world_;
-    node_id node_;
-    sim_disk& disk_;
     disk_chunks& chunks_;
     const chunked_contents& contents_;
     need is_needed_;

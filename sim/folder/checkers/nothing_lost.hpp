@@ -27,10 +27,9 @@ public:
             if (content.maybe_lost && !content.committed) continue;
             // Excuse: "Edits and contents that only this member has stay on its disk."
             if (content.left_behind) continue;
-            w.fail(exit_class::correctness, "lost: the content that node " + std::to_string(content.node.value) +
-                                                " closed as " + content.path + " (" + std::to_string(content.bytes) +
-                                                " bytes, at " + std::to_string(content.at.time_since_epoch().count()) +
-                                                " ns)");
+            w.fail(exit_class::correctness, "lost: the content that " + node_name(content.node) + " closed as " +
+                                                content.path + " (" + std::to_string(content.bytes) + " bytes, at " +
+                                                std::to_string(content.at.time_since_epoch().count()) + " ns)");
         }
     }
 

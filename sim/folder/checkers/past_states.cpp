@@ -125,8 +125,8 @@ bool past_states::is_owed(const reading& r) const {
 }
 
 void past_states::wrong(const reading& r, const std::string& what) {
-    world_.fail(exit_class::correctness, "the history of node " + std::to_string(r.node.value) + " " + what +
-                                             " at index " + std::to_string(r.index.value));
+    world_.fail(exit_class::correctness,
+                "the history of " + node_name(r.node) + " " + what + " at index " + std::to_string(r.index.value));
 }
 
 }  // namespace lockstep::sim

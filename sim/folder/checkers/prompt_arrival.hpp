@@ -4,7 +4,7 @@
 // Source: docs/operating/files.md, "When an edit arrives".
 #pragma once
 
-#include <sim/folder/checkers/node_changes.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 
 #include <list>
 #include <map>
@@ -32,10 +32,10 @@ public:
     }
 
 private:
-    struct watched_disk final : node_changes {
-        using node_changes::disk_;
+    struct watched_disk final : disk_checker {
+        using disk_checker::disk_, disk_checker::node_;
         watched_disk(prompt_arrival& checker, node_id id, sim_disk& disk)
-            : node_changes(disk), owner(checker), node(id) {}
+            : disk_checker(checker.world_, disk, id), owner(checker) {}
 
         void user_changed(const disk_inode& directory, event_kind kind, std::string_view name) override {
             const auto above = path_on(disk_, directory);
@@ -43,7 +43,6 @@ private:
         }
 
         prompt_arrival& owner;
-        node_id node;
     };
     struct edit {
         const watched_disk* author = nullptr;
@@ -52,9 +51,11 @@ private:
 
     /// An edit supersedes the earlier ones at and below its path. A moved directory arrives with all that it holds.
     void edited(const std::string& path, const watched_disk& author, event_kind kind) {
-        const auto is_in = [&](std::string_view top) { return is_below(path, root_ + "/" + std::string(top)); };
+        const auto is_in = [&](std::string_view top) {
+            return folder::is_within(path, root_ + "/" + std::string(top));
+        };
         if (!path.starts_with(root_ + "/") || is_in(".lockstep") || is_in(bulk_directory)) return;
-        std::erase_if(edits_, [&](const auto& item) { return is_below(item.first, path); });
+        std::erase_if(edits_, [&](const auto& item) { return folder::is_within(item.first, path); });
         edits_[path] = {&author, world_.now()};
         if (const inode_ptr moved = kind == event_kind::moved_to ? author.disk_.find(path) : nullptr)
             for (const auto& [name, below] : moved->entries) edited(path + "/" + name, author, kind);
@@ -72,9 +73,9 @@ private:
         world_.judged(checker_id::prompt_arrival);
         for (const watched_disk& other : disks_)
             if (!are_equal(original, other.disk_.find(path)))
-                world_.fail(exit_class::liveness, "an edit does not arrive in time: " + path + " of node " +
-                                                      std::to_string(author.node.value) + " differs on node " +
-                                                      std::to_string(other.node.value));
+                world_.fail(exit_class::liveness, "an edit does not arrive in time: " + path + " of " +
+                                                      node_name(author.node_) + " differs on " +
+                                                      node_name(other.node_));
     }
 
     world& world_;

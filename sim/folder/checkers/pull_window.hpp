@@ -70,9 +70,9 @@ private:
     /// A node repeats its queries whenever a connection to the peer ends. When a process ends, all end one by one.
     std::size_t per_peer() const { return (1 + connections_max) * options_.queries_per_peer; }
     void wrong(node_id node, std::uint64_t count, const char* what, node_id of, std::uint64_t bound) {
-        world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " has " + std::to_string(count) +
-                                                 " " + what + " outstanding at node " + std::to_string(of.value) +
-                                                 ", above the limit of " + std::to_string(bound));
+        world_.fail(exit_class::correctness, node_name(node) + " has " + std::to_string(count) + " " + what +
+                                                 " outstanding at " + node_name(of) + ", above the limit of " +
+                                                 std::to_string(bound));
     }
 
     count_connects connects_;

@@ -130,7 +130,7 @@ std::vector<purged_files::remnant> purged_files::search(node_id node, const fold
 }
 
 std::string purged_files::in_words(const remnant& found) {
-    return "purge leaves a version on node " + std::to_string(found.node.value) + ": " + found.file + " has \"" +
+    return "purge leaves a version on " + node_name(found.node) + ": " + found.file + " has \"" +
            found.bytes.substr(0, found.bytes.find('\n')) + "\" of " + found.purge.path + ", purged at index " +
            std::to_string(found.purge.index.value);
 }

@@ -23,7 +23,7 @@ public:
     /// Call before each start of a node whose state no fault has hit.
     void starts(machine& m) {
         if (!stored_by(m).keeps(durable_note(m.disk(), m.options().state).promise))
-            world_.fail(exit_class::correctness, name_of(m) + " has noted more than its log holds");
+            world_.fail(exit_class::correctness, node_name(m.id()) + " has noted more than its log holds");
     }
 
     /// Call once the cluster has settled. Lets time pass. `core` returns null while the node is down.
@@ -36,13 +36,13 @@ public:
         if (world_.failed()) return;
         world_.judged(checker_id::remembered_log);
         if (!is_noted() && !world_.run_until(is_noted, world_.now() + patience))
-            world_.fail(exit_class::liveness, name_of(m) + " is at rest, and has not noted how far its log has got");
+            world_.fail(exit_class::liveness,
+                        node_name(m.id()) + " is at rest, and has not noted how far its log has got");
     }
 
 private:
     static constexpr duration patience = std::chrono::seconds(20);
 
-    static std::string name_of(const machine& m) { return "node " + std::to_string(m.id().value); }
     log_promise stored_by(const machine& m) const {
         const durable_log& log = record_.log(m.id());
         return log_promise::of(log.term(), log.voted_for(), {log.last(), log.last_term()});

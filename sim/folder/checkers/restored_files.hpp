@@ -68,7 +68,7 @@ public:
         const auto file = planted->second.find(command.path);
         if (file == planted->second.end() || file->second != edit_history::key(command.hash)) return;
         world_.fail(exit_class::correctness,
-                    "node " + std::to_string(command.session.node.value) + " sent a file of a backup: " + command.path,
+                    node_name(command.session.node) + " sent a file of a backup: " + command.path,
                     "a restored node sent an old file");
     }
 

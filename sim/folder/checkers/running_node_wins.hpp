@@ -14,8 +14,8 @@ inline sim_streams::frame_taps running_node_wins(world& w) {
     const auto ignore = [](node_id, node_id, const shared_bytes&) {};
     sim_streams::frame_taps taps{ignore, ignore, ignore};
     taps.connected = [&w](node_id copy, node_id peer, disk_id) {
-        w.fail(exit_class::correctness, "node " + std::to_string(peer.value) + " admits a copy of node " +
-                                            std::to_string(copy.value) + ", although it is connected to the original");
+        w.fail(exit_class::correctness,
+               node_name(peer) + " admits a copy of " + node_name(copy) + ", although it is connected to the original");
     };
     return taps;
 }

@@ -13,8 +13,6 @@ namespace lockstep::sim {
 class shown_contents final : public disk_observer {
 public:
     explicit shown_contents(sim_disk& disk) : disk_(disk) { disk.add_observer(*this); }
-    shown_contents(const shown_contents&) = delete;
-    shown_contents& operator=(const shown_contents&) = delete;
 
     /// Forgets all but the present files. Those of unmounted and covered disks count.
     void begin() {
@@ -25,7 +23,6 @@ public:
     bool contains(const content_hash& hash) const { return keys_.contains(edit_history::key(hash)); }
 
 private:
-    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
     void names_changed(std::span<const name_edit> edits) override {
         for (const name_edit& e : edits)
             if (e.after && !is_private_to_node(*e.directory)) add(*e.after);

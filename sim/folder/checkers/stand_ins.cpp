@@ -179,7 +179,7 @@ const folder::entry* stand_ins::entry_at(const std::string& path) const {
 }
 
 void stand_ins::fail(node_id id, const std::string& kind, const std::string& details) {
-    world_.fail(exit_class::correctness, "node " + std::to_string(id.value) + " " + kind + ": " + details, kind);
+    world_.fail(exit_class::correctness, node_name(id) + " " + kind + ": " + details, kind);
 }
 
 }  // namespace lockstep::sim

@@ -145,7 +145,7 @@ public:
                                       first_disk(tuned_, id).clones};
             world_.judged(checker_id::spare_budget);
             const std::string why = budget.difference(contents_, *w.chunks, node_(id)->spares().status().spare_bytes);
-            if (!why.empty()) return "node " + std::to_string(id.value) + " has " + why + "; ";
+            if (!why.empty()) return node_name(id) + " has " + why + "; ";
         }
         return {};
     }

@@ -93,8 +93,7 @@ private:
     }
 
     void wrong(const std::string& what, const std::string& path) {
-        world_.fail(exit_class::correctness,
-                    "node " + std::to_string(node_.value) + ", which takes, " + what + ": " + path,
+        world_.fail(exit_class::correctness, node_name(node_) + ", which takes, " + what + ": " + path,
                     "a node that takes " + what);
     }
 

@@ -31,8 +31,8 @@ public:
             if (c.at < judged_until_ || c.at >= due || !is_covered(c)) continue;
             w.judged(checker_id::timely_edits);
             if (is_committed_(key)) continue;
-            w.fail(exit_class::liveness, "an edit is not committed in time: " + c.path + " of node " +
-                                             std::to_string(c.node.value) + ", although a majority has no fault");
+            w.fail(exit_class::liveness, "an edit is not committed in time: " + c.path + " of " + node_name(c.node) +
+                                             ", although a majority has no fault");
         }
         judged_until_ = due;
     }

@@ -98,7 +98,7 @@ public:
             for (const auto& [node, disk] : disks_)
                 if (const inode_ptr here = disk->find(root_ + "/" + path); here && !here->rights().is_within(chosen))
                     w.fail(exit_class::correctness,
-                           "node " + std::to_string(node.value) + " has " + path + " with " + here->rights().text() +
+                           node_name(node) + " has " + path + " with " + here->rights().text() +
                                ", but a user gave it " + chosen.text(),
                            "a local group or ACL was dropped");
         if (const std::string path = temporary_name(); !path.empty())
@@ -144,8 +144,8 @@ private:
         both.insert(of_b.begin(), of_b.end());
         for (const auto& [path, line] : both)
             if (say(of_a, path) != say(of_b, path))
-                return "trees differ at " + path + ": node " + std::to_string(a.value) + " has " + say(of_a, path) +
-                       ", node " + std::to_string(b.value) + " has " + say(of_b, path);
+                return "trees differ at " + path + ": " + node_name(a) + " has " + say(of_a, path) + ", " +
+                       node_name(b) + " has " + say(of_b, path);
         return {};
     }
 

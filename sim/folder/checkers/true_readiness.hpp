@@ -5,6 +5,7 @@
 // Source: docs/operating/containers.md, "Readiness".
 #pragma once
 
+#include <sim/folder/checkers/disk_checker.hpp>
 #include <sim/folder/checkers/shown_contents.hpp>
 
 #include <lockstep/folder/node/status.hpp>
@@ -18,13 +19,10 @@
 
 namespace lockstep::sim {
 
-/// Watches one machine. Must live until the disk's last change.
-class true_readiness final : public disk_observer {
+class true_readiness final : public disk_checker {
 public:
     true_readiness(world& w, sim_disk& disk, node_id node, bool is_exact = true)
-        : world_(w), disk_(disk), node_(node), is_exact_(is_exact), shown_(disk) {
-        disk.add_observer(*this);
-    }
+        : disk_checker(w, disk, node), is_exact_(is_exact), shown_(disk) {}
 
     /// `applied` is the highest index that any node has applied, here and below.
     void started(log_index applied) {
@@ -85,7 +83,6 @@ private:
         return s.unwritable.count + s.skipped.count != 0 && std::ranges::none_of(s.unwritable.first, lacks_content);
     }
 
-    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
     void altering(const disk_inode& file, alteration) override {
         if (disk_.actor() != sim_disk::user) return;
         given_up_.insert(edit_history::key(file.content));
@@ -93,13 +90,9 @@ private:
     }
 
     void wrong(const std::string& what, const std::string& detail = {}) {
-        world_.fail(exit_class::correctness,
-                    "node " + std::to_string(node_.value) + " " + what + (detail.empty() ? "" : ": " + detail), what);
+        disk_checker::wrong(what + (detail.empty() ? "" : ": " + detail), what);
     }
 
-    world& world_;
-    const sim_disk& disk_;
-    node_id node_;
     bool is_exact_;
     shown_contents shown_;                ///< since the start of the process
     std::set<std::uint64_t> given_up_;    ///< the contents that users have changed or removed here

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <sim/disk/file_version.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 #include <sim/folder/checkers/shown_contents.hpp>
 
 #include <lockstep/folder/spares/verification.hpp>
@@ -23,13 +24,11 @@
 
 namespace lockstep::sim {
 
-/// Watches one machine, and one verification at a time. Must live until the disk's last change.
-class verify_answers final : public disk_observer {
+/// Watches one verification at a time.
+class verify_answers final : public disk_checker {
 public:
     verify_answers(world& w, sim_disk& disk, node_id node, std::string root)
-        : world_(w), disk_(disk), node_(node), root_(std::move(root)), shown_(disk) {
-        disk.add_observer(*this);
-    }
+        : disk_checker(w, disk, node, std::move(root)), shown_(disk) {}
 
     struct request {
         std::string path{};  ///< empty for all files
@@ -61,7 +60,8 @@ public:
             ++files;
             if (has_stayed(file, committed)) judge(file, path, committed);
         });
-        if (progress.files_total != files || progress.files_done != files) wrong("miscounts the files", asked_.path);
+        if (progress.files_total != files || progress.files_done != files)
+            misjudged("miscounts the files", asked_.path);
         const bool covers_all = asked_.path.empty() && tree_.digest() == committed.digest();
         if (covers_all && intact_.size() == files && findings_.empty() && !has_new_cause_) causes_ = {};
     }
@@ -69,7 +69,7 @@ public:
     /// Takes node_status::damages_found, also before the last answer of a verification.
     void counted(std::uint64_t damages, const folder::tree& committed) {
         if (damages <= std::exchange(damages_, damages) || may_find_damage(committed)) return;
-        world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " finds damage on a sound disk");
+        wrong("finds damage on a sound disk");
     }
 
 private:
@@ -89,11 +89,11 @@ private:
         const auto is = [&](kind what) { return is_named && findings_.at(path).what == what; };
         const bool passes = !is_named || is(kind::repaired);
         if (passes && !(asked_.is_at_rest ? is_intact(file, path) : shown_.contains(file.hash)))
-            wrong("misses a difference", path);
+            misjudged("misses a difference", path);
         const bool was_sound = intact_.contains(path) && !asked_.has_known_damage;
         if ((is(kind::repaired) || is(kind::damaged)) && (asked_.is_at_rest ? was_sound : !may_find_damage(committed)))
-            wrong("reports damage where there is none", path);
-        if (asked_.is_at_rest && !passes) wrong("gives up on a file at rest", path + ": " + findings_.at(path).why);
+            misjudged("reports damage where there is none", path);
+        if (asked_.is_at_rest && !passes) misjudged("gives up on a file at rest", path + ": " + findings_.at(path).why);
     }
 
     bool may_find_damage(const folder::tree& committed) {
@@ -126,7 +126,6 @@ private:
         });
     }
 
-    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
     void altering(const disk_inode& file, alteration how) override {
         if (disk_.actor() != sim_disk::user || how == alteration::unlink) return;
         before_ = file_version::of(file.content, file.mtime_ns);
@@ -152,15 +151,11 @@ private:
         if (std::exchange(power_losses_, disk_.power_losses()) != disk_.power_losses()) disk_failed();
     }
 
-    void wrong(const std::string& what, const std::string& where) {
-        world_.fail(exit_class::correctness,
-                    "verify on node " + std::to_string(node_.value) + " " + what + ": " + where, "verify " + what);
+    void misjudged(const std::string& what, const std::string& where) {
+        world_.fail(exit_class::correctness, "verify on " + node_name(node_) + " " + what + ": " + where,
+                    "verify " + what);
     }
 
-    world& world_;
-    const sim_disk& disk_;
-    node_id node_;
-    std::string root_;
     shown_contents shown_;
 
     request asked_;

@@ -4,7 +4,7 @@
 // Source: docs/guarantees.md; docs/internals/traps.md, "The watched directory" 8, 9, 11.
 #pragma once
 
-#include <sim/folder/checkers/node_changes.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 #include <sim/folder/users/edit_history.hpp>
 #include <sim/folder/users/log_writer.hpp>
 
@@ -16,7 +16,7 @@
 
 namespace lockstep::sim {
 
-class visible_files final : public node_changes {
+class visible_files final : public disk_checker {
 public:
     /// Queries on the committed state as the node knows it.
     /// `placed`: the log index at which the committed file at a path got that path, or 0 if there is none.
@@ -31,8 +31,7 @@ public:
 
     visible_files(world& w, sim_disk& disk, node_id node, std::string root, const edit_history& history,
                   decisions decided)
-        : node_changes(disk), world_(w), node_(node), root_(std::move(root)), history_(history),
-          decided_(std::move(decided)) {}
+        : disk_checker(w, disk, node, std::move(root)), history_(history), decided_(std::move(decided)) {}
 
     /// Call if the node may have lost its file records. It then treats the present files as created by users.
     // Excuse: "edits that were made while it was stopped become conflict copies"
@@ -51,14 +50,12 @@ private:
     void altering(const disk_inode& file, alteration how) override {
         if (disk_.actor() == sim_disk::user && how == alteration::overwrite) of_users_.insert(file.serial);
         if (disk_.actor() == sim_disk::user || how == alteration::unlink || file.open < 2) return;
-        if (disk_.is_open_by_user(file))
-            world_.fail(exit_class::correctness,
-                        "node " + std::to_string(node_.value) + " writes to a file that a user has open");
+        if (disk_.is_open_by_user(file)) wrong("writes to a file that a user has open");
     }
     void node_changed(const disk_inode& directory, event_kind kind, bool is_directory, std::string_view name) override {
         if (kind == event_kind::closed_write) return;
         const auto where = path_on(disk_, directory);
-        if (!where || !is_below(*where, root_)) return;
+        if (!where || !folder::is_within(*where, root_)) return;
         const std::string path = *where + "/" + std::string(name);
         // Skip the node's own directories, in the root and on each mounted disk.
         if ((path + "/").find("/.lockstep/") != path.npos) return;
@@ -135,9 +132,8 @@ private:
         if (content.empty() || history_.find(content) || is_whole) return;
         // Excuse: "damage that only a read reveals"
         if (history_.is_decayed(key)) return;
-        world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " shows " + path + " with " +
-                                                 std::to_string(content.size()) + " bytes that match no " +
-                                                 (is_log ? "state of the original" : "closed or committed version"));
+        wrong("shows " + path + " with " + std::to_string(content.size()) + " bytes that match no " +
+              (is_log ? "state of the original" : "closed or committed version"));
     }
     /// Fails if the node placed this file itself, no user touched it, and its committed placement has not changed
     /// since. A user's own file may be renamed to make way for a committed one.
@@ -145,15 +141,10 @@ private:
         const auto seen = seen_.extract(path);
         const log_index placed = decided_.placed(path.substr(root_.size() + 1));
         if (seen.empty() || placed.value == 0 || placed > seen.mapped().applied) return;
-        world_.fail(exit_class::correctness,
-                    "node " + std::to_string(node_.value) + " took away " + path +
-                        " without a replacement, although it has been committed there since index " +
-                        std::to_string(placed.value));
+        wrong("took away " + path + " without a replacement, although it has been committed there since index " +
+              std::to_string(placed.value));
     }
 
-    world& world_;
-    node_id node_;
-    std::string root_;
     const edit_history& history_;
     decisions decided_;
     std::set<std::uint64_t> of_users_;  ///< serials of files that users made or wrote to, also through a mapping

@@ -54,8 +54,7 @@ private:
         for (const std::string& name : published->second.names)
             if (!top || !top->entries.contains(name))
                 return w.fail(exit_class::correctness,
-                              link + " on node " + std::to_string(node.value) + " leads to " + target +
-                                  ", which lacks " + name,
+                              link + " on " + node_name(node) + " leads to " + target + ", which lacks " + name,
                               "a link leads to an incomplete release");
     }
 

@@ -97,7 +97,7 @@ private:
     std::string standings() override {
         std::string text;
         for (const node_status& s : statuses())
-            text += "node " + std::to_string(s.id.value) + " " + status_in_words(s, out_of_reach(s.id)) + "; ";
+            text += node_name(s.id) + " " + status_in_words(s, out_of_reach(s.id)) + "; ";
         return text;
     }
     standing standing_of(node_id id) override {

@@ -198,8 +198,7 @@ private:
         if (!has_majority(asker)) return {};
         const barrier_result ended = answer->value_or(barrier_result{false, "no answer"});
         if (!ended.ok) {
-            w_.fail(exit_class::liveness,
-                    when_ + ": the barrier of node " + std::to_string(asker.value) + " fails: " + ended.missing,
+            w_.fail(exit_class::liveness, when_ + ": the barrier of " + node_name(asker) + " fails: " + ended.missing,
                     "failed barrier");
             return {};
         }
@@ -321,7 +320,7 @@ void check_end(const stage& on, const plain_tree& tree) {
     judge(on.in, "in the end, on node 1",
           on.overlapping_faults ? first_loss(tree, first) : first_mismatch(tree, first));
     for (const auto& m : on.machines)
-        judge(on.in, "in the end, on node " + std::to_string(m->id().value),
+        judge(on.in, "in the end, on " + node_name(m->id()),
               first_mismatch(first, user_disk(m->disk(), on.root).tree()));
 }
 

@@ -17,7 +17,6 @@ namespace {
 /// Node 1 has the directories `a` and `b`, in which node 2 works.
 struct lagging_node : disk_bench {
     lagging_node() {
-        order.watch(node_id(1), disk);
         releases.watch(node_id(1), disk);
         commit({});
         for (const char* name : {"a", "b"}) {
@@ -91,7 +90,7 @@ struct lagging_node : disk_bench {
         });
     }
 
-    write_order order{"/data"};
+    write_order order{w, disk, node_id(1), "/data"};
     whole_releases releases{"/data"};
     single_copies copies;
     folder::tree tree;

@@ -22,8 +22,8 @@ LOCKSTEP_DECL void ignored_files::applied(const raft::entry& e) {
     for (const auto& [name, file] : kept_)
         if (command->hash == file.hash || command->path.contains(name))
             world_.fail(exit_class::correctness,
-                        "node " + std::to_string(node_.value) + " must ignore " + name + ", but index " +
-                            std::to_string(e.index.value) + " replicates it as " + command->path,
+                        node_name(node_) + " must ignore " + name + ", but index " + std::to_string(e.index.value) +
+                            " replicates it as " + command->path,
                         "an ignored file is replicated");
 }
 
@@ -33,8 +33,7 @@ LOCKSTEP_DECL void ignored_files::explained(const std::string& path, time_point 
                           state == path_state::skipped || state == path_state::held;
     const auto is_in_path = [&](const auto& file) { return path.contains(file.first); };
     if (is_right || (ruled_since_ > asked && !is_withheld_) || std::ranges::none_of(kept_, is_in_path)) return;
-    world_.fail(exit_class::correctness,
-                "node " + std::to_string(node_.value) + " must ignore " + path + ", but `why` calls it replicated",
+    world_.fail(exit_class::correctness, node_name(node_) + " must ignore " + path + ", but `why` calls it replicated",
                 "an ignored file is called replicated");
 }
 
