@@ -98,15 +98,14 @@ void look_for_progress(int) {
 /// Calls f for each counter of a result, in the same order for writing and parsing.
 template <class Result, class F>
 void for_each_number(Result& r, F f) {
-    f(r.trace_hash), f(r.events), f(r.edits), f(r.committed), f(r.conflicts), f(r.contents), f(r.chunked),
-        f(r.compactions);
-    f(r.installed), f(r.content_looks), f(r.collections), f(r.stops.stops_for_room), f(r.stops.stops_for_io);
+    f(r.trace_hash), f(r.events), f(r.edits), f(r.committed), f(r.conflicts), f(r.contents), f(r.compactions);
+    f(r.installed), f(r.collections), f(r.stops.stops_for_room), f(r.stops.stops_for_io);
     f(r.stops.stops_for_damage), f(r.wiped), f(r.refused_damage);
     f(r.operations), f(r.unanswered), f(r.undecided), f(r.upgrades), f(r.commands_alone);
     f(r.messages), f(r.elections), f(r.configurations), f(r.cost.allocations);
     f(r.denials_named), f(r.roots_missed), f(r.clocks_off), f(r.races), f(r.barriers), f(r.barriers_late),
-        f(r.past_trees), f(r.past_contents), f(r.log_lines), f(r.logs_open);
-    f(r.saves), f(r.absent_looks), f(r.armed_calls);
+        f(r.log_lines), f(r.logs_open);
+    f(r.saves), f(r.armed_calls);
     for (auto& count : r.faults) f(count);
     for_each_chance(r.chances, [&](const char*, auto& count) { f(count); });
     for (auto& p : r.probes) f(p);

@@ -41,7 +41,6 @@ void for_each_count(Result& r, F f) {
     f("elections", r.elections);
     f("committed", r.committed);
     f("conflicts", r.conflicts);
-    f("contents_in_chunks", r.chunked);
     f("compactions", r.compactions);
     f("states_installed", r.installed);
     f("configurations", r.configurations);
@@ -51,20 +50,16 @@ void for_each_count(Result& r, F f) {
     f("wiped", r.wiped);
     f("refused_damage", r.refused_damage);
     f("collections", r.collections);
-    f("content_looks", r.content_looks);
     f("operations", r.operations);
     f("unanswered", r.unanswered);
     f("undecided", r.undecided);
     f("denials_named", r.denials_named);
     f("roots_missed", r.roots_missed);
-    f("absent_looks", r.absent_looks);
     f("clocks_off", r.clocks_off);
     f("saves", r.saves);
     f("races", r.races);
     f("barriers", r.barriers);
     f("barriers_late", r.barriers_late);
-    f("past_trees", r.past_trees);
-    f("past_contents", r.past_contents);
     f("log_lines", r.log_lines);
     f("logs_open", r.logs_open);
     for (std::size_t k = 0; k < fault_kind_count; ++k) f(fault_grammars[k].name.data(), r.faults[k]);
@@ -243,18 +238,14 @@ std::string details_of(const totals& all, double seconds) {
     out += counts([&](auto add) {
         add(s.events, "events"), add(s.edits, "edits"), add(s.contents, "contents closed"),
             add(s.committed, "entries committed");
-        add(s.conflicts, "conflicts"), add(s.chunked, "contents applied in chunks"), add(s.compactions, "compactions");
-        add(s.installed, "snapshots installed"), add(s.collections, "collections"),
-            add(s.content_looks, "content checks");
+        add(s.conflicts, "conflicts"), add(s.compactions, "compactions");
+        add(s.installed, "snapshots installed"), add(s.collections, "collections");
         add(s.configurations, "configurations");
         add(s.barriers, "barriers passed"), add(s.barriers_late, "barriers not in time");
-        add(s.past_trees, "past trees");
-        add(s.past_contents, "past contents");
     });
     out += "faults: " + counts([&](auto add) {
                for (std::size_t k = 0; k < fault_kind_count; ++k) add(s.faults[k], fault_grammars[k].name);
                add(s.denials_named, "denied paths reported"), add(s.roots_missed, "missing roots reported");
-               add(s.absent_looks, "checks of files on absent disks");
            });
     out += "by chance: " + counts([&](auto add) {
                add(s.clocks_off, "clocks skewed from the start"), add(s.races, "edits raced"),

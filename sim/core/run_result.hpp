@@ -58,21 +58,16 @@ struct run_result {
     std::uint64_t edits = 0;
     std::uint64_t conflicts = 0;
     std::uint64_t contents = 0;        ///< distinct contents that users wrote and closed
-    std::uint64_t chunked = 0;         ///< applied commands whose contents are in chunks
     std::uint64_t compactions = 0;     ///< log compactions since each node's last start
     std::uint64_t installed = 0;       ///< snapshots installed
-    std::uint64_t content_looks = 0;   ///< content checks made by content_checker
     std::uint64_t configurations = 0;  ///< configuration entries that reached a disk
     std::uint64_t collections = 0;     ///< collections of unused chunks since each node's last start
     std::uint64_t denials_named = 0;   ///< denied paths that a node listed in its status
     std::uint64_t roots_missed = 0;    ///< times that a node reported its root directory as missing
-    std::uint64_t absent_looks = 0;    ///< checks that a file hidden from its node stayed in the committed tree
     std::uint64_t saves = 0;           ///< saves made by savers
     std::uint64_t races = 0;           ///< edits of a path that the node was working on
     std::uint64_t barriers = 0;        ///< barriers that passed
     std::uint64_t barriers_late = 0;   ///< barriers that did not pass in time, or whose node stopped
-    std::uint64_t past_trees = 0;      ///< trees that a history gave, and that were checked
-    std::uint64_t past_contents = 0;   ///< the same for contents
     std::uint64_t log_lines = 0;       ///< lines written by log writers
     std::uint64_t logs_open = 0;       ///< log writers' files that stayed open to the end
 

@@ -623,9 +623,6 @@ private:
         r.configurations = record().configurations().size();
         r.denials_named = denials_named_;
         r.roots_missed = roots_missed_;
-        r.absent_looks = absent_.looks();
-        r.past_trees = past_.trees();
-        r.past_contents = past_.contents();
         for (auto& m : machines()) {
             if (node_type* node = node_of(*m)) {
                 const node_status s = node->status();
@@ -635,9 +632,7 @@ private:
         }
         if (node_type* node = node_of(*machines().front())) r.conflicts = node->status().conflicts;
         r.contents = history_.contents().size();
-        r.chunked = contents_.apply_looks();
         r.installed = installed_;
-        r.content_looks = contents_.majority_looks();
     }
 
     edit_history history_;

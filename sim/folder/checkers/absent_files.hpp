@@ -29,18 +29,15 @@ public:
             // nothing_lost checks such a file at the end of the run.
             if (c->moved_at != time_point{}) return;
             world_.judged(checker_id::absent_files);
-            ++looks_;
             if (kept.contains(edit_history::key(file.content))) return;
             world_.fail(exit_class::correctness, "the content that " + node_name(c->node) + " closed as " + c->path +
                                                      " was removed while it was hidden from " + node_name(node));
         });
     }
-    std::uint64_t looks() const noexcept { return looks_; }
 
 private:
     world& world_;
     const edit_history& history_;
-    std::uint64_t looks_ = 0;
 };
 
 }  // namespace lockstep::sim

@@ -44,7 +44,6 @@ public:
         const auto command = decode_command(e.data);
         if (!command || (!was_undecided && is_excused_ && is_excused_(node, e.index, command->size))) return;
         world_.judged(checker_id::chunks_before_apply);
-        ++looks_;
         const auto is_accounted_for = [&](const content_hash& name) {
             return holds_(node, name) || (is_destroyed && is_destroyed(name));
         };
@@ -53,16 +52,12 @@ public:
                                                  " without the chunks of " + command->path);
     }
 
-    /// The number of applied commands whose chunks were checked.
-    std::uint64_t looks() const noexcept { return looks_; }
-
 private:
     world& world_;
     std::function<bool(node_id, const content_hash&)> holds_;
     needed_chunks needed_;
     std::function<bool(node_id, log_index, std::uint64_t)> is_excused_;
     std::map<node_id, std::set<log_index>> undecided_;  ///< when they were logged; until they are applied
-    std::uint64_t looks_ = 0;
 };
 
 }  // namespace lockstep::sim

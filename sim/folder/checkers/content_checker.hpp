@@ -64,9 +64,6 @@ public:
         });
     }
 
-    /// The number of checks for a content on a majority.
-    std::uint64_t looks() const noexcept { return looks_; }
-
 private:
     static constexpr std::uint64_t every = 512;
     static constexpr log_index in_force{~std::uint64_t{0}};
@@ -85,7 +82,6 @@ private:
 
     void check(world& w, const std::vector<content_view>& views, const folder::entry& e) {
         w.judged(checker_id::content_checker);
-        ++looks_;
         std::size_t holders = 0, voters = 0;
         for (const auto& [set, until] : voter_sets_) {
             if (until < e.content_version) continue;
@@ -127,7 +123,6 @@ private:
     /// Each set of voters since the last drop, and the index that ended it. An empty one means all machines.
     std::map<std::set<node_id>, log_index> voter_sets_;
     std::uint64_t events_ = 0;
-    std::uint64_t looks_ = 0;
 };
 
 }  // namespace lockstep::sim

@@ -60,7 +60,6 @@ void past_states::ask(node_id node, history::reader& reader) {
 
 void past_states::compare(const reading& r, const folder::tree& tree) {
     world_.judged(checker_id::past_states);
-    ++trees_checked_;
     const committed_past& past = owed_.past();
     const auto after_purges = [&](folder::entry e) {
         // After a start, even the newest tree comes from the records, until the node has applied its log.
@@ -109,7 +108,6 @@ void past_states::read_on(const shared_reading& r) {
         if (!piece) return;
         r->bytes.append_range(piece->view());
         if (!piece->empty()) return read_on(r);
-        ++contents_checked_;
         if (sha256(byte_view(r->bytes)) != r->file.hash) wrong(*r, "has other bytes for " + r->file.where.name);
     });
 }

@@ -34,9 +34,6 @@ public:
     void start();
     void stop() noexcept { goes_on_ = false; }
 
-    std::uint64_t trees() const noexcept { return trees_checked_; }
-    std::uint64_t contents() const noexcept { return contents_checked_; }
-
 private:
     struct reading;
     using shared_reading = std::shared_ptr<reading>;
@@ -58,8 +55,6 @@ private:
     random_generator random_;
     bool goes_on_ = false;
     std::uint64_t purges_left_ = 0;
-    std::uint64_t trees_checked_ = 0;
-    std::uint64_t contents_checked_ = 0;
 };
 
 }  // namespace lockstep::sim

@@ -179,9 +179,6 @@ public:
         return paths;
     }
 
-    std::uint64_t majority_looks() const noexcept { return on_majority_.looks(); }
-    std::uint64_t apply_looks() const noexcept { return before_apply_.looks(); }
-
 private:
     static constexpr duration change_noticed_within = std::chrono::seconds(6);
 

@@ -314,7 +314,7 @@ TEST_CASE("a committed file must stay in the tree while its disk is hidden") {
     SECTION("it is in the tree") {
         tree.put(file);
         CHECK(verdict().empty());
-        CHECK(checker.looks() == 1);
+        CHECK(b.w.judgements()[static_cast<std::size_t>(checker_id::absent_files)] == 1);
     }
     SECTION("a user removed it elsewhere") {
         history.given_up(as_bytes("text"));
@@ -684,7 +684,7 @@ TEST_CASE("a node may apply a chunked command only if it has all chunks") {
         world w{1};
         chunks_before_apply checker(w, [&](node_id, const content_hash& h) { return h != missing; });
         checker.applied(node_id(2), e);
-        CHECK(checker.looks() == 1);
+        CHECK(w.judgements()[static_cast<std::size_t>(checker_id::chunks_before_apply)] == 1);
         const bool passes = missing.empty();
         CHECK((w.failed() ? w.failed()->text : std::string()) ==
               (passes ? "" : "node 2 applies index 3 without the chunks of f"));

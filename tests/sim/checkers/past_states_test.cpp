@@ -102,8 +102,7 @@ public:
 TEST_CASE("a history that gives the committed tree and its contents passes") {
     chosen_history h;
     CHECK(h.outcome().text.empty());
-    CHECK(h.checker.trees() > 0);
-    CHECK(h.checker.contents() == h.checker.trees());
+    CHECK(h.w.judgements()[static_cast<std::size_t>(checker_id::past_states)] == 1);
 }
 
 TEST_CASE("a past tree or content that differs from the committed one is detected") {
