@@ -152,6 +152,16 @@ void for_each_file(const disk_inode& inode, const F& f) {
     for (const auto& [name, below] : inode.entries) for_each_file(*below, f);
 }
 
+/// Calls `f(path, inode)` for all that users see below a directory, parents first. Each path begins with `prefix`.
+template <class F>
+void for_each_visible(const disk_inode& directory, const std::string& prefix, const F& f) {
+    for (const auto& [name, below] : directory.entries) {
+        if (name == ".lockstep") continue;  // the node's own directory, in the root and on each mounted disk
+        f(prefix + name, *below);
+        for_each_visible(*below, prefix + name + "/", f);
+    }
+}
+
 inline constexpr std::size_t sector_bytes = 512;
 inline constexpr std::size_t memory_page_bytes = 4096;
 /// Fewer zeros at the end of a file cannot be told from a user's.

@@ -169,6 +169,12 @@ public:
     void for_each_hidden(F f) const {
         for (const inode_ptr& root : volumes_) f(root->covered ? *root->covered : *root);
     }
+    /// Calls `f` for each name of each regular file, also on unmounted and covered disks.
+    template <class F>
+    void for_each_stored_file(const F& f) const {
+        for_each_file(*root_, f);
+        for_each_hidden([&](const disk_inode& top) { for_each_file(top, f); });
+    }
     /// Mounts a volume at an absolute path, without following symlinks. Raises no event and changes no timestamp.
     LOCKSTEP_DECL result<> mount(mount_id id, std::string_view path);
     /// Makes the volume durable and reveals the covered directory, unchanged. Watchers in the volume are notified once

@@ -53,13 +53,9 @@ public:
                 const std::vector<const sim_disk*>& reached = {}) {
         // Files per content on each disk, including files that a node has temporarily moved aside.
         std::vector<std::map<std::uint64_t, std::size_t>> there(reached.size());
-        for (std::size_t i = 0; i < reached.size(); ++i) {
-            const auto add = [&](const disk_inode& top) {
-                for_each_file(top, [&](const disk_inode& file) { ++there[i][edit_history::key(file.content)]; });
-            };
-            add(*reached[i]->root());
-            reached[i]->for_each_hidden(add);
-        }
+        for (std::size_t i = 0; i < reached.size(); ++i)
+            reached[i]->for_each_stored_file(
+                [&](const disk_inode& file) { ++there[i][edit_history::key(file.content)]; });
         const auto names = names_left(q, own);
         for (const auto& [key, c] : history_.contents()) {
             const bool is_covered = q.path.empty() || names.contains(key);

@@ -45,7 +45,6 @@ private:
     using listing = std::map<std::string, item>;
 
     LOCKSTEP_DECL static listing listing_of(const folder::tree& tree);
-    LOCKSTEP_DECL static void list(const disk_inode& directory, const std::string& path, listing& into);
     LOCKSTEP_DECL void move_and_remove(const history::record& record);
     LOCKSTEP_DECL bool has_moved_on(const std::string& path) const;
     LOCKSTEP_DECL bool lacks(const sim_disk& disk, const content_hash& hash) const;

@@ -9,6 +9,7 @@
 #include <sim/folder/users/machine_users.hpp>
 #include <sim/members/census.hpp>
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -31,27 +32,29 @@ public:
         // Check the last member. The first ones may have case-insensitive disks, on which some file names differ.
         std::set<node_id> holders = members_.present();
         std::erase_if(holders, [this](node_id id) { return !members_.has_data(id); });
-        const sim_disk& whole = disk_of(*holders.rbegin());
-        nothing_lost(whole, root_, history_).at_end(w);
-        users_modes(whole, root_, history_).at_end(w);
+        const inode_ptr top = disk_of(*holders.rbegin()).find(root_);
+        LOCKSTEP_ASSERT(top);
+        check_nothing_lost(w, *top, history_);
+        check_users_modes(w, *top, history_);
         if (tuned_.overlapping_faults) return;
-        successive_saves saves(whole, root_, [this](node_id id, byte_view save) {
-            // Only the timestamps tell a node whether a save came after a boot.
-            // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
-            const bool hides_boot = disk_of(id).power_losses() != 0 && machines_[id.value - 1]->clock_was_set_back();
-            // Excuse: "Edits and contents that only this member has stay on its disk."
-            if (hides_boot || !members_.is_present(id)) return true;
-            // Excuse: "If the node has lost its record of the files on its disk, edits that were made while it was
-            // stopped become conflict copies"
-            const auto* const closed = history_.find(save);
-            return losses_.at(id).may_have_old_files(closed ? closed->at : time_point{});
-        });
         for (const auto& u : users_)
-            if (u->saves) saves.add(*u->saves);
-        saves.at_end(w);
+            if (u->saves)
+                check_successive_saves(w, *top, *u->saves,
+                                       std::bind_front(&final_tree::may_look_old, this, u->saves->node()));
     }
 
 private:
+    bool may_look_old(node_id id, byte_view save) const {
+        // Only the timestamps tell a node whether a save came after a boot.
+        // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
+        const bool hides_boot = disk_of(id).power_losses() != 0 && machines_[id.value - 1]->clock_was_set_back();
+        // Excuse: "Edits and contents that only this member has stay on its disk."
+        if (hides_boot || !members_.is_present(id)) return true;
+        // Excuse: "If the node has lost its record of the files on its disk, edits that were made while it was stopped
+        // become conflict copies"
+        const auto* const closed = history_.find(save);
+        return losses_.at(id).may_have_old_files(closed ? closed->at : time_point{});
+    }
     sim_disk& disk_of(node_id id) const { return machines_[id.value - 1]->disk(); }
 
     const tunables& tuned_;

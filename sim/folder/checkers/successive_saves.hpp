@@ -15,53 +15,31 @@
 
 namespace lockstep::sim {
 
-class successive_saves final : public checker {
-public:
-    /// `disk` is any of the disks that must be equal at the end. `excused` tells whether a node may have taken this
-    /// save for an old version.
-    successive_saves(const sim_disk& disk, std::string root, std::function<bool(node_id, byte_view)> excused)
-        : disk_(disk), root_(std::move(root)), excused_(std::move(excused)) {}
-
-    /// `s` must outlive the run.
-    void add(const saver& s) { savers_.push_back(&s); }
-
-    void at_end(world& w) override {
-        if (const inode_ptr top = disk_.find(root_))
-            for (const saver* s : savers_)
-                if (s->saves() != 0) judge(w, *s, *top);
+/// `top` is the replicated directory on any of the disks that must be equal at the end. `is_excused` tells whether the
+/// node may have taken a save for an old version.
+inline void check_successive_saves(world& w, const disk_inode& top, const saver& s,
+                                   const std::function<bool(byte_view)>& is_excused) {
+    if (s.saves() == 0) return;
+    w.judged(checker_id::successive_saves);
+    const std::string node = std::to_string(s.node().value);
+    std::map<std::string, std::string> copies;  // names, by content
+    for (const auto& [name, inode] : top.entries)
+        if (name.starts_with(s.name() + ".") && name.contains(".conflict-n" + node + "-"))
+            copies.emplace(as_text(inode->content), name);
+    for (const auto& copy : copies) {
+        const auto precedes = [&](const auto& earlier) { return s.builds_on(copy.first, earlier.first); };
+        // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
+        if (s.is_doubtful(copy.first) || std::ranges::any_of(copies, precedes) || is_excused(as_bytes(copy.first)))
+            continue;
+        w.fail(exit_class::correctness, "node " + node + " is in conflict with itself: " + copy.second,
+               "in conflict with itself");
     }
-
-private:
-    void judge(world& w, const saver& s, const disk_inode& top) const {
-        // Excuse: "If the node has lost its record of the files on its disk, edits that were made while it was stopped
-        // become conflict copies"
-        const auto may_look_old = [&](const std::string& save) { return excused_(s.node(), as_bytes(save)); };
-        w.judged(checker_id::successive_saves);
-        const std::string node = std::to_string(s.node().value);
-        std::map<std::string, std::string> copies;  // names, by content
-        for (const auto& [name, inode] : top.entries)
-            if (name.starts_with(s.name() + ".") && name.contains(".conflict-n" + node + "-"))
-                copies.emplace(as_text(inode->content), name);
-        for (const auto& copy : copies) {
-            const auto precedes = [&](const auto& earlier) { return s.builds_on(copy.first, earlier.first); };
-            // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
-            if (s.is_doubtful(copy.first) || std::ranges::any_of(copies, precedes) || may_look_old(copy.first))
-                continue;
-            w.fail(exit_class::correctness, "node " + node + " is in conflict with itself: " + copy.second,
-                   "in conflict with itself");
-        }
-        // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called `fsync`."
-        if (!s.is_sure() || copies.contains(s.last()) || may_look_old(s.last())) return;
-        const auto there = top.entries.find(s.name());
-        if (there == top.entries.end() || as_text(there->second->content) != s.last())
-            w.fail(exit_class::correctness, s.name() + " does not contain the last save: " + s.last(),
-                   "an older save has the name");
-    }
-
-    const sim_disk& disk_;
-    std::string root_;
-    std::function<bool(node_id, byte_view)> excused_;
-    std::vector<const saver*> savers_;
-};
+    // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called `fsync`."
+    if (!s.is_sure() || copies.contains(s.last()) || is_excused(as_bytes(s.last()))) return;
+    const auto there = top.entries.find(s.name());
+    if (there == top.entries.end() || as_text(there->second->content) != s.last())
+        w.fail(exit_class::correctness, s.name() + " does not contain the last save: " + s.last(),
+               "an older save has the name");
+}
 
 }  // namespace lockstep::sim

@@ -26,22 +26,14 @@ inline std::map<std::string, std::string> tree_of(const sim_disk& disk, const st
     volume coarsest;
     coarsest.options.stamp_grain_ns = grain_ns;
     std::map<std::string, std::string> lines;
-    const std::function<void(const disk_inode&, const std::string&)> walk = [&](const disk_inode& d,
-                                                                                const std::string& path) {
-        for (const auto& [name, inode] : d.entries) {
-            if (name == ".lockstep") continue;  // the node's own directory, in the root and on each mounted disk
-            const std::string at = path + "/" + name;
-            std::string line = std::to_string(static_cast<int>(inode->type));
-            if (inode->type != file_type::symlink) line += " mode " + std::to_string(inode->mode & 01777);
-            if (!inode->is_directory())
-                line += " size " + std::to_string(inode->content.size()) + " hash " +
-                        std::to_string(checksum(inode->content));
-            if (inode->type == file_type::regular) line += " mtime " + std::to_string(coarsest.stored(inode->mtime_ns));
-            lines[at] = std::move(line);
-            if (inode->is_directory()) walk(*inode, at);
-        }
+    const auto add = [&](const std::string& path, const disk_inode& inode) {
+        std::string& line = lines[path] = std::to_string(static_cast<int>(inode.type));
+        if (inode.type != file_type::symlink) line += " mode " + std::to_string(inode.mode & 01777);
+        if (inode.is_directory()) return;
+        line += " size " + std::to_string(inode.content.size()) + " hash " + std::to_string(checksum(inode.content));
+        if (inode.type == file_type::regular) line += " mtime " + std::to_string(coarsest.stored(inode.mtime_ns));
     };
-    if (const inode_ptr top = disk.find(root)) walk(*top, {});
+    if (const inode_ptr top = disk.find(root)) for_each_visible(*top, "/", add);
     return lines;
 }
 

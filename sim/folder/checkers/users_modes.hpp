@@ -12,35 +12,16 @@
 
 namespace lockstep::sim {
 
-class users_modes final : public checker {
-public:
-    /// `disk` is any of the disks that must be equal at the end.
-    users_modes(const sim_disk& disk, std::string root, const edit_history& history)
-        : disk_(disk), root_(std::move(root)), history_(history) {}
-
-    void at_end(world& w) override {
-        const inode_ptr top = disk_.find(root_);
-        if (top) look(w, *top, {});
-    }
-
-private:
-    void look(world& w, const disk_inode& directory, const std::string& path) const {
-        for (const auto& [name, inode] : directory.entries) {
-            if (!inode->is_directory() || name == ".lockstep") continue;
-            const std::string at = path + "/" + name;
-            w.judged(checker_id::users_modes);
-            if (!history_.is_users_mode(inode->mode)) {
-                std::ostringstream text;
-                text << "no user gave " << at << " its mode " << std::oct << inode->mode;
-                w.fail(exit_class::correctness, text.str(), "a mode that no user gave");
-            }
-            look(w, *inode, at);
-        }
-    }
-
-    const sim_disk& disk_;
-    std::string root_;
-    const edit_history& history_;
-};
+/// `top` is the replicated directory on any of the disks that must be equal at the end.
+inline void check_users_modes(world& w, const disk_inode& top, const edit_history& history) {
+    for_each_visible(top, "/", [&](const std::string& path, const disk_inode& inode) {
+        if (!inode.is_directory()) return;
+        w.judged(checker_id::users_modes);
+        if (history.is_users_mode(inode.mode)) return;
+        std::ostringstream text;
+        text << "no user gave " << path << " its mode " << std::oct << inode.mode;
+        w.fail(exit_class::correctness, text.str(), "a mode that no user gave");
+    });
+}
 
 }  // namespace lockstep::sim

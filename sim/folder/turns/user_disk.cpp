@@ -1,23 +1,6 @@
 #include <sim/folder/turns/user_disk.hpp>
 
 namespace lockstep::sim::turns {
-namespace {
-
-constexpr std::string_view state_name = ".lockstep";
-
-void list_items(const disk_inode& directory, const std::string& prefix, plain_tree& tree) {
-    for (const auto& [name, inode] : directory.entries) {
-        if (name == state_name) continue;
-        const std::string path = prefix + name, bytes(as_text(inode->content));
-        if (inode->is_directory()) tree[path] = {item_type::directory, {}, inode->mode};
-        else if (inode->type == file_type::symlink) tree[path] = {item_type::link, bytes};
-        else tree[path] = {item_type::file, bytes, inode->mode, inode->mtime_ns};
-        tree[path].metadata = inode->metadata;
-        list_items(*inode, path + "/", tree);
-    }
-}
-
-}  // namespace
 
 class user_disk::descriptor {
 public:
@@ -34,7 +17,13 @@ private:
 
 plain_tree user_disk::tree() const {
     plain_tree all;
-    list_items(inode_at(""), "", all);
+    for_each_visible(inode_at(""), "", [&](const std::string& path, const disk_inode& inode) {
+        const std::string bytes(as_text(inode.content));
+        if (inode.is_directory()) all[path] = {item_type::directory, {}, inode.mode};
+        else if (inode.type == file_type::symlink) all[path] = {item_type::link, bytes};
+        else all[path] = {item_type::file, bytes, inode.mode, inode.mtime_ns};
+        all[path].metadata = inode.metadata;
+    });
     return all;
 }
 
@@ -123,7 +112,7 @@ void user_disk::carry_out(const edit_order& edit, const plain_tree& after) {
 void user_disk::write_back(const std::string& path, outage how) {
     disk_inode& inode = inode_at(path);
     for (const auto& entry : inode.entries) write_back(path.empty() ? entry.first : path + "/" + entry.first, how);
-    if (how == (is_at_or_below(path, state_name) ? outage::keeping_files : outage::keeping_state)) return;
+    if (how == (is_at_or_below(path, ".lockstep") ? outage::keeping_files : outage::keeping_state)) return;
     if (inode.is_directory()) {
         disk_.sync_directory(open_directory(path)).value();
     } else if (inode.type == file_type::regular && how != outage::keeping_names) {

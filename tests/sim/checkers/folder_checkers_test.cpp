@@ -286,8 +286,7 @@ TEST_CASE("a missing closed content counts as lost, unless a user removed or rep
         history.closed(node_id(2), "a/g", as_bytes("not there"), {}, false);
         if (given_up) history.given_up(as_bytes("not there"));
         b.write("/data", "f", "there");
-        nothing_lost checker(b.disk, "/data", history);
-        checker.at_end(b.w);
+        check_nothing_lost(b.w, *b.disk.find("/data"), history);
         CHECK(b.verdict() == (given_up ? "" : "lost: the content that node 2 closed as a/g (9 bytes, at 0 ns)"));
         if (given_up) continue;
         CHECK(b.failed_checker() == "nothing_lost");
@@ -331,12 +330,12 @@ TEST_CASE("a file that one program saves must end with the last save, and withou
     edit_history history;
     saver program(b.w, b.disk, node_id(1), history, "/data");
     program.start();
-    bool excused = false;
-    successive_saves checker(b.disk, "/data", [&](node_id, byte_view) { return excused; });
-    checker.add(program);
+    const auto verdict = [&](bool is_excused) {
+        check_successive_saves(b.w, *b.disk.find("/data"), program, [&](byte_view) { return is_excused; });
+        return b.verdict();
+    };
     b.write("/data", "save-1.conflict-n2-7", "of another node");
-    checker.at_end(b.w);
-    CHECK(b.verdict().empty());
+    CHECK(verdict(/*is_excused=*/false).empty());
 
     std::string expected = "save-1 does not contain the last save: " + program.last();
     SECTION("an older save") { b.write("/data", "save-1", "save 0"); }
@@ -351,12 +350,8 @@ TEST_CASE("a file that one program saves must end with the last save, and withou
         b.write("/data", "save-1.conflict-n1-9", "save 0");
         expected = "node 1 is in conflict with itself: save-1.conflict-n1-9";
     }
-    excused = true;
-    checker.at_end(b.w);
-    CHECK(b.verdict().empty());
-    excused = false;
-    checker.at_end(b.w);
-    CHECK(b.verdict() == expected);
+    CHECK(verdict(/*is_excused=*/true).empty());
+    CHECK(verdict(/*is_excused=*/false) == expected);
     CHECK(b.failed_checker() == "successive_saves");
 }
 
@@ -411,7 +406,7 @@ TEST_CASE("each directory must end with a mode that a user gave") {
     disk_bench b;
     edit_history history;
     const auto verdict = [&] {
-        users_modes(b.disk, "/data", history).at_end(b.w);
+        check_users_modes(b.w, *b.disk.find("/data"), history);
         return b.verdict();
     };
     b.make("/data", "d");

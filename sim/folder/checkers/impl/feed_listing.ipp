@@ -38,7 +38,15 @@ LOCKSTEP_DECL void feed_listing::apply(const history::record& record, const sim_
 
 LOCKSTEP_DECL bool feed_listing::equals(const sim_disk& disk, const std::string& root) const {
     listing there;
-    if (const inode_ptr top = disk.find(root)) list(*top, {}, there);
+    const auto add = [&](const std::string& path, const disk_inode& inode) {
+        using enum folder::entry_type;
+        const std::uint32_t mode = inode.mode & 01777;
+        if (inode.is_directory()) there[path] = {directory, 0, {}, mode};
+        else if (inode.type == file_type::symlink)
+            there[path] = {symlink, inode.content.size(), sha256(inode.content), 0};
+        else there[path] = {file, inode.content.size(), sha256(inode.content), mode};
+    };
+    if (const inode_ptr top = disk.find(root)) for_each_visible(*top, "", add);
     return items_ == there;
 }
 
@@ -46,19 +54,6 @@ LOCKSTEP_DECL feed_listing::listing feed_listing::listing_of(const folder::tree&
     listing all;
     tree.for_each([&](const folder::entry& e) { all[*tree.path_of(e.id)] = {e.type, e.size, e.hash, e.mode}; });
     return all;
-}
-
-LOCKSTEP_DECL void feed_listing::list(const disk_inode& directory, const std::string& path, listing& into) {
-    for (const auto& [name, inode] : directory.entries) {
-        if (name == folder::reserved_name) continue;
-        const std::string at = folder::join(path, name);
-        const std::uint32_t mode = inode->mode & 01777;
-        if (inode->is_directory()) into[at] = {folder::entry_type::directory, 0, {}, mode};
-        else if (inode->type == file_type::symlink)
-            into[at] = {folder::entry_type::symlink, inode->content.size(), sha256(inode->content), 0};
-        else into[at] = {folder::entry_type::file, inode->content.size(), sha256(inode->content), mode};
-        list(*inode, at, into);
-    }
 }
 
 /// The changes of a record happen at once: all old paths are those before it. A path follows the innermost move above it.
@@ -96,11 +91,7 @@ LOCKSTEP_DECL bool feed_listing::lacks(const sim_disk& disk, const content_hash&
     // Excuse: "A power failure can lose an edit that is not committed yet, unless its program has called `fsync`."
     if (c->maybe_lost) return false;
     bool is_there = false;
-    const auto search = [&](const disk_inode& top) {
-        for_each_file(top, [&](const disk_inode& file) { is_there = is_there || equal(bytes, file.content); });
-    };
-    search(*disk.root());
-    disk.for_each_hidden(search);
+    disk.for_each_stored_file([&](const disk_inode& file) { is_there = is_there || equal(bytes, file.content); });
     return !is_there;
 }
 
