@@ -14,7 +14,7 @@
 
 namespace lockstep::sim {
 
-class authors_copy final : public checker {
+class authors_copy {
 public:
     /// Returns null for a node that is no data member, or whose state was replaced after that index.
     using find_disk = std::function<disk_chunks*(node_id, log_index)>;
@@ -37,10 +37,7 @@ public:
     /// majority is then complete without it.
     void applied_by_author(log_index index) { authored_.insert(index); }
 
-    void after_event(world& w) override {
-        if (++events_ % every == 0) at_end(w);
-    }
-    void at_end(world& w) override {
+    void check(world& w) {
         contents_.for_each_current([&](const folder::entry& e, const chunked_content& c) {
             disk_chunks* const author = disk_(c.author, c.first);
             if (!author || e.content_version != c.first || !authored_.contains(c.first)) return;
@@ -51,8 +48,6 @@ public:
     }
 
 private:
-    static constexpr std::uint64_t every = 512;
-
     void check_voters(world& w, const chunked_content& c, const content_hash& chunk) {
         w.judged(checker_id::authors_copy);
         for (const auto& [id, since] : voter_since_) {
@@ -68,7 +63,6 @@ private:
     find_disk disk_;
     std::map<node_id, log_index> voter_since_;
     std::set<log_index> authored_;
-    std::uint64_t events_ = 0;
 };
 
 }  // namespace lockstep::sim

@@ -49,9 +49,6 @@ public:
     /// Call when a witness is sent this entry before its commit.
     void stands_in(log_index index) { on_witness_.insert(index); }
 
-    void after_event(world& w) override {
-        if (++events_ % every == 0) check(w);
-    }
     void at_end(world& w) override {
         on_witness_.clear();
         check(w);
@@ -65,7 +62,6 @@ public:
     }
 
 private:
-    static constexpr std::uint64_t every = 512;
     static constexpr log_index in_force{~std::uint64_t{0}};
 
     void configured(log_index at, const raft::configuration& c) {
@@ -122,7 +118,6 @@ private:
     std::set<log_index> on_witness_;
     /// Each set of voters since the last drop, and the index that ended it. An empty one means all machines.
     std::map<std::set<node_id>, log_index> voter_sets_;
-    std::uint64_t events_ = 0;
 };
 
 }  // namespace lockstep::sim

@@ -101,9 +101,10 @@ public:
     }
 
     void after_event(world& w) override {
-        on_majority_.after_event(w);
+        const bool is_due = ++events_ % events_between_surveys == 0;
+        if (is_due) on_majority_.check(w);
         if (!is_thin_run_) return;
-        authors_.after_event(w);
+        if (is_due) authors_.check(w);
         for (auto& [id, node] : machines_) {
             if (is_held_up(id)) node.flow->check(members_.record().log(id));
             else node.flow->rest();
@@ -111,7 +112,7 @@ public:
     }
     void at_end(world& w) override {
         on_majority_.at_end(w);
-        authors_.at_end(w);
+        authors_.check(w);
     }
 
     /// Whether the node's history must give this version. One of thin size may need peers.
@@ -180,6 +181,7 @@ public:
     }
 
 private:
+    static constexpr std::uint64_t events_between_surveys = 512;
     static constexpr duration change_noticed_within = std::chrono::seconds(6);
 
     struct watched {
@@ -349,6 +351,7 @@ private:
     std::map<node_id, watched> machines_;
     log_index committed_;  ///< before the log write that is being observed
     log_index last_configuration_;
+    std::uint64_t events_ = 0;
     std::map<std::pair<log_index, lockstep::term>, folder::command> sent_;  ///< the chunked ones
     content_checker on_majority_;
     const chunked_contents& contents_ = on_majority_.contents();

@@ -155,7 +155,7 @@ TEST_CASE("an author needs a private copy of each content that a voter lacks") {
     b.write("/", "g", "new");
     if (has_spare) b.pack("new");
     b.contents.for_each_current([&](const auto&, const chunked_content& c) { checker.applied_by_author(c.first); });
-    checker.at_end(b.w);
+    checker.check(b.w);
     CHECK(b.failed_checker() == (has_spare ? "" : "authors_copy"));
 }
 
