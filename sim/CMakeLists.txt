@@ -45,9 +45,7 @@ set_target_properties(lockstep_sim_turns PROPERTIES UNITY_BUILD ON UNITY_BUILD_B
 
 # The three kinds of simulated node. They share their member, log and transport. Hosts of groups share little with them.
 set(node_sources folder/folder_cluster.cpp core/simulation.cpp replicated/consensus.cpp user_machine/word_lists.cpp
-    user_machine/order_book.cpp groups/group_run.cpp folder/users/inspector.cpp folder/checkers/granted_rights.cpp
-    folder/checkers/provenance.cpp folder/checkers/committed_past.cpp folder/checkers/owed_history.cpp
-    folder/checkers/past_states.cpp folder/checkers/purged_files.cpp folder/checkers/kept_secrets.cpp
+    user_machine/order_book.cpp groups/group_run.cpp folder/users/inspector.cpp folder/checkers/provenance.cpp
     folder/checkers/stand_ins.cpp)
 set_source_files_properties(groups/group_run.cpp folder/users/inspector.cpp
     TARGET_DIRECTORY lockstep_sim_nodes PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -5,8 +5,6 @@
 #error "define LOCKSTEP_SEPARATE_COMPILATION in the whole program"
 #endif
 
-#include <sim/folder/checkers/impl/feed_listing.ipp>
-#include <sim/folder/checkers/impl/ignored_files.ipp>
 #include <sim/folder/users/impl/choose_edit.ipp>
 #include <sim/folder/users/impl/feed_client.ipp>
 #include <sim/folder/users/impl/private_user.ipp>

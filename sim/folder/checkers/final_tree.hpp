@@ -9,6 +9,8 @@
 #include <sim/folder/users/machine_users.hpp>
 #include <sim/members/census.hpp>
 
+#include <lockstep/base/assert.hpp>
+
 #include <functional>
 #include <memory>
 #include <string>
