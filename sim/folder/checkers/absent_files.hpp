@@ -10,7 +10,6 @@
 
 #include <cstdint>
 #include <set>
-#include <string>
 
 namespace lockstep::sim {
 

@@ -5,7 +5,6 @@
 
 #include <sim/folder/checkers/disk_checker.hpp>
 
-#include <set>
 #include <string>
 #include <utility>
 

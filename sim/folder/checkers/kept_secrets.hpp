@@ -18,11 +18,9 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <set>
 #include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 
 namespace lockstep::sim {

@@ -12,7 +12,6 @@
 
 #include <chrono>
 #include <functional>
-#include <string>
 
 namespace lockstep::sim {
 

@@ -5,8 +5,6 @@
 
 #include <sim/network/sim_network.hpp>
 
-#include <string>
-
 namespace lockstep::sim {
 
 /// The taps for the transport of a copy whose peers are all connected to the original.

@@ -14,7 +14,6 @@
 #include <lockstep/folder/tree/command.hpp>
 #include <lockstep/folder/tree/tree.hpp>
 
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>

@@ -10,8 +10,6 @@
 #include <functional>
 #include <map>
 #include <string>
-#include <utility>
-#include <vector>
 
 namespace lockstep::sim {
 

@@ -8,7 +8,6 @@
 
 #include <sstream>
 #include <string>
-#include <utility>
 
 namespace lockstep::sim {
 

@@ -14,7 +14,6 @@
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <algorithm>
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>

@@ -1,7 +1,6 @@
 #include <sim/folder/turns/conflict_table.hpp>
 
 #include <range/v3/view/concat.hpp>
-#include <range/v3/view/map.hpp>
 
 #include <algorithm>
 #include <limits>
