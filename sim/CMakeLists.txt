@@ -45,8 +45,7 @@ set_target_properties(lockstep_sim_turns PROPERTIES UNITY_BUILD ON UNITY_BUILD_B
 
 # The three kinds of simulated node. They share their member, log and transport. Hosts of groups share little with them.
 set(node_sources folder/folder_cluster.cpp core/simulation.cpp replicated/consensus.cpp user_machine/word_lists.cpp
-    user_machine/order_book.cpp groups/group_run.cpp folder/users/inspector.cpp folder/checkers/provenance.cpp
-    folder/checkers/stand_ins.cpp)
+    user_machine/order_book.cpp groups/group_run.cpp folder/users/inspector.cpp folder/checkers/provenance.cpp)
 set_source_files_properties(groups/group_run.cpp folder/users/inspector.cpp
     TARGET_DIRECTORY lockstep_sim_nodes PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 list(TRANSFORM node_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
