@@ -84,7 +84,8 @@ public:
             if (has_files(m->id()) && what.tuned.arrive_within != duration::zero()) arrivals_.watch(m->id(), m->disk());
             if (has_files(m->id()) && what.tuned.arrive_in_order)
                 orders_.emplace_back(w_, m->disk(), m->id(), root_path);
-            if (has_files(m->id())) releases_.watch(m->id(), m->disk());
+            if (has_files(m->id()) && what.tuned.arrive_in_order)
+                releases_.emplace_back(w_, m->disk(), m->id(), root_path);
             if (has_files(m->id()) && what.tuned.spaced_faults) space_faults(*m);
             watch_losses(*m);
             if (what.tuned.inspects) inspector_.watch(*m);
@@ -156,7 +157,7 @@ public:
         if (what.tuned.commit_within != duration::zero()) add_checker(timely_);
         if (what.tuned.arrive_within != duration::zero()) add_checker(arrivals_);
         for (write_order& order : orders_) add_checker(order);
-        if (what.tuned.arrive_in_order) add_checker(releases_);
+        for (whole_releases& releases : releases_) add_checker(releases);
         if (what.tuned.single_copies && !what.tuned.overlapping_faults) add_checker(conflicts_);
         add_onlooker(contents_);
         secrets_.may_lack_own_edits = [this](node_id id) {
@@ -555,7 +556,7 @@ private:
         purged_.applied(index, command);
         parts_.applied(index, command, tree);
         for (write_order& order : orders_) order.applied(index, command, tree);
-        if (what_.tuned.arrive_in_order) releases_.applied(command, tree);
+        for (whole_releases& releases : releases_) releases.applied(command, tree);
         if (what_.tuned.single_copies) conflicts_.applied(index, command, tree);
         if (may_have_old_files(command.session.node)) {
             locks_.edited_without_lock(index, command, history_);
@@ -680,8 +681,8 @@ private:
     timely_edits timely_{what_.tuned.commit_within, history_, members(), faults_->log(),
                          [this](std::uint64_t key) { return folders_.is_committed(key); }};
     prompt_arrival arrivals_{w_, root_path, what_.tuned.arrive_within};
-    std::list<write_order> orders_;  ///< one per disk
-    whole_releases releases_{root_path};
+    std::list<write_order> orders_;       ///< one per disk
+    std::list<whole_releases> releases_;  ///< likewise
     single_copies conflicts_;
     reader_parts parts_{w_, what_.tuned, [this](node_id id, const content_hash& chunk) {
                             return running(id) && running(id)->chunks().holds(chunk);

@@ -8,7 +8,6 @@
 // Source: docs/operating/servers.md.
 #pragma once
 
-#include <sim/disk/sim_disk.hpp>
 #include <sim/folder/checkers/committed_rights.hpp>
 #include <sim/folder/checkers/disk_checker.hpp>
 #include <sim/folder/checkers/known_paths.hpp>

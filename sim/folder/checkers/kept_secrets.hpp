@@ -8,7 +8,6 @@
 // Source: docs/operating/security.md.
 #pragma once
 
-#include <sim/disk/sim_disk.hpp>
 #include <sim/folder/checkers/disk_checker.hpp>
 #include <sim/folder/users/edit_history.hpp>
 

@@ -4,26 +4,22 @@
 // Source: docs/operating/servers.md.
 #pragma once
 
-#include <sim/disk/sim_disk.hpp>
+#include <sim/folder/checkers/disk_checker.hpp>
 
 #include <lockstep/folder/tree/command.hpp>
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace lockstep::sim {
 
-/// Lifetime: the disks outlive it.
-class whole_releases final : public checker {
+class whole_releases final : public checker, public disk_checker {
 public:
-    explicit whole_releases(std::string root) : root_(std::move(root)) {}
+    using disk_checker::disk_checker;
 
-    void watch(node_id node, const sim_disk& disk) { disks_.emplace(node, &disk); }
-
-    /// Call whenever a node has applied a command.
+    /// Call whenever any node has applied a command.
     void applied(const folder::command& command, const folder::tree& after) {
         if (command.type != folder::entry_type::symlink || command.content.empty()) return;
         const std::string target(as_text(command.content.view()));
@@ -34,10 +30,9 @@ public:
         after.for_each_child(*top, [&](const folder::entry& e) { published.names.push_back(e.where.name); });
     }
 
-    void after_event(world& w) override {
-        for (const auto& [node, disk] : disks_)
-            for (const auto& [name, inode] : disk->find(root_)->entries)
-                if (inode->type == file_type::symlink) judge(w, node, name, std::string(as_text(inode->content)));
+    void after_event(world&) override {
+        for (const auto& [name, inode] : disk_.find(root_)->entries)
+            if (inode->type == file_type::symlink) judge(name, std::string(as_text(inode->content)));
     }
 
 private:
@@ -46,20 +41,18 @@ private:
         std::vector<std::string> names;
     };
 
-    void judge(world& w, node_id node, const std::string& link, const std::string& target) const {
+    void judge(const std::string& link, const std::string& target) const {
         const auto published = releases_.find(target);
-        if (published == releases_.end() || published->second.author == node) return;
-        w.judged(checker_id::whole_releases);
-        const inode_ptr top = disks_.at(node)->find(root_ + "/" + target);
+        if (published == releases_.end() || published->second.author == node_) return;
+        world_.judged(checker_id::whole_releases);
+        const inode_ptr top = disk_.find(root_ + "/" + target);
         for (const std::string& name : published->second.names)
             if (!top || !top->entries.contains(name))
-                return w.fail(exit_class::correctness,
-                              link + " on " + node_name(node) + " leads to " + target + ", which lacks " + name,
-                              "a link leads to an incomplete release");
+                return world_.fail(exit_class::correctness,
+                                   link + " on " + node_name(node_) + " leads to " + target + ", which lacks " + name,
+                                   "a link leads to an incomplete release");
     }
 
-    std::string root_;
-    std::map<node_id, const sim_disk*> disks_;
     std::map<std::string, release> releases_;  ///< by path
 };
 

@@ -17,7 +17,6 @@ namespace {
 /// Node 1 has the directories `a` and `b`, in which node 2 works.
 struct lagging_node : disk_bench {
     lagging_node() {
-        releases.watch(node_id(1), disk);
         commit({});
         for (const char* name : {"a", "b"}) {
             make("/data", name);
@@ -91,7 +90,7 @@ struct lagging_node : disk_bench {
     }
 
     write_order order{w, disk, node_id(1), "/data"};
-    whole_releases releases{"/data"};
+    whole_releases releases{w, disk, node_id(1), "/data"};
     single_copies copies;
     folder::tree tree;
     log_index index;
