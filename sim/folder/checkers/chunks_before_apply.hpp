@@ -22,14 +22,11 @@ namespace lockstep::sim {
 
 class chunks_before_apply {
 public:
-    /// `holds` tells whether a node's store has a chunk, or has lost it to a fault.
+    /// `holds` tells whether a node's store has a chunk, or has lost it to a fault or to users.
     /// `is_excused` tells whether a node may go without the committed content of this index and size.
     chunks_before_apply(world& w, std::function<bool(node_id, const content_hash&)> holds, needed_chunks needed = {},
                         std::function<bool(node_id, log_index, std::uint64_t)> is_excused = {})
         : world_(w), holds_(std::move(holds)), needed_(needed), is_excused_(std::move(is_excused)) {}
-
-    /// Optional. Tells whether users have destroyed a chunk on all members.
-    std::function<bool(const content_hash&)> is_destroyed;
 
     /// Call when the entries from `first` to `last` become durable. `committed` is the cluster's index before that.
     void logged(node_id node, log_index first, log_index last, log_index committed) {
@@ -44,10 +41,7 @@ public:
         const auto command = decode_command(e.data);
         if (!command || (!was_undecided && is_excused_ && is_excused_(node, e.index, command->size))) return;
         world_.judged(checker_id::chunks_before_apply);
-        const auto is_accounted_for = [&](const content_hash& name) {
-            return holds_(node, name) || (is_destroyed && is_destroyed(name));
-        };
-        if (needed_.of(*command).all(is_accounted_for)) return;
+        if (needed_.of(*command).all(std::bind_front(holds_, node))) return;
         world_.fail(exit_class::correctness, node_name(node) + " applies index " + std::to_string(e.index.value) +
                                                  " without the chunks of " + command->path);
     }

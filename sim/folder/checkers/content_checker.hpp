@@ -21,9 +21,8 @@ namespace lockstep::sim {
 /// The state of one machine after an event.
 struct content_view {
     node_id node;
-    bool known = false;                               ///< the node runs, and its log and store are open
     log_index lost_up_to;                             ///< its disk may have lost the contents up to this index
-    log_index base, durable;                          ///< log range; the last one seen if the node is down
+    log_index base, durable;                          ///< log range; if the node is down, from 0 to the last end seen
     std::function<bool(const content_hash&)> stored;  ///< whether its disk has a chunk, or is excused
     log_index applied{};
 };
@@ -106,7 +105,7 @@ private:
         // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
         if (e.content_version <= v.lost_up_to) return true;
         if (!e.manifest.empty()) return contents_.find(e.hash)->all(v.stored);
-        const bool is_logged = (!v.known || e.content_version > v.base) && e.content_version <= v.durable;
+        const bool is_logged = e.content_version > v.base && e.content_version <= v.durable;
         return is_logged || v.stored(e.hash);
     }
 

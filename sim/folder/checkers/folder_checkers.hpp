@@ -13,7 +13,6 @@
 #include <sim/folder/checkers/exactly_once.hpp>
 #include <sim/folder/checkers/local_versions.hpp>
 #include <sim/folder/checkers/pull_window.hpp>
-#include <sim/folder/checkers/stands_since.hpp>
 #include <sim/folder/checkers/visible_files.hpp>
 
 #include <lockstep/cluster/codec/envelope.hpp>
@@ -205,26 +204,19 @@ private:
             // Allow for large files that were being read or sent when the limit was reached, and for the second
             // proposal of a move to an occupied path.
             const std::uint64_t more = tuned_.node.large_files_at_once + tuned_.node.proposals_max / 2 + 1;
-            const proposed all = contents_proposed(*node);
-            sizes.push_back({id, "proposals_max", all.contents, tuned_.node.proposals_max + more});
-            sizes.push_back(
-                {id, "proposal_bytes_max", all.bytes, tuned_.node.proposal_bytes_max + (more + 1) * all.largest});
+            std::uint64_t contents = 0, bytes = 0, largest = 0;
+            for (const auto& [sequence, proposal] : node->sync()->tracker().proposals()) {
+                // A removed directory is proposed at once with everything in it, but those commands are small and bounded
+                // by the directory's size.
+                contents += proposal.command.what != folder::operation::remove;
+                bytes += proposal.bytes;
+                largest = std::max(largest, proposal.bytes);
+            }
+            sizes.push_back({id, "proposals_max", contents, tuned_.node.proposals_max + more});
+            sizes.push_back({id, "proposal_bytes_max", bytes, tuned_.node.proposal_bytes_max + (more + 1) * largest});
         }
     }
-    struct proposed {
-        std::uint64_t contents = 0, bytes = 0, largest = 0;
-    };
-    /// `contents` excludes removals. A removed directory is proposed at once with everything in it, but those commands
-    /// are small and bounded by the directory's size.
-    static proposed contents_proposed(const Node& node) {
-        proposed all;
-        for (const auto& [sequence, proposal] : node.sync()->tracker().proposals()) {
-            all.contents += proposal.command.what != folder::operation::remove;
-            all.bytes += proposal.bytes;
-            all.largest = std::max(all.largest, proposal.bytes);
-        }
-        return all;
-    }
+
     /// The maximum size of one command: an inline content or a manifest, plus metadata.
     static constexpr std::uint64_t entry_bytes_max = 1 << 20;
     static constexpr std::uint64_t gate_bytes_max =

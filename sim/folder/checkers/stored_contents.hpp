@@ -36,9 +36,7 @@ public:
         : onlooker(w), tuned_(what.tuned), members_(members), losses_(losses), faults_(faults), past_(past),
           node_(std::move(node)), needed_(history, tuned_.node.cuts),
           on_majority_([this] { return views(); }, founders_of(what), needed_),
-          authors_(contents_, founders_of(what), std::bind_front(&stored_contents::keeper_since, this)) {
-        before_apply_.is_destroyed = [this](const content_hash& chunk) { return is_destroyed(chunk, keepers(chunk)); };
-    }
+          authors_(contents_, founders_of(what), std::bind_front(&stored_contents::keeper_since, this)) {}
 
     void watch(machine& m) {
         const node_id id = m.id();
@@ -217,12 +215,13 @@ private:
         return std::ranges::any_of(needed_.of(command).data,
                                    [&](const content_hash& chunk) { return is_destroyed(chunk, nodes); });
     }
-    /// The data members that no fault has made forget the chunk.
-    std::vector<node_id> keepers(const content_hash& chunk) {
+    /// Whether the node holds the chunk, or users have destroyed it on the data members that no fault has made forget it.
+    bool is_accounted_for(node_id on, const content_hash& chunk) {
+        if (holds(on, chunk)) return true;
         std::vector<node_id> nodes;
         for (const auto& [id, w] : machines_)
             if (keeper_since(id, log_index(1)) && !w.chunks->was_hit(chunk)) nodes.push_back(id);
-        return nodes;
+        return is_destroyed(chunk, nodes);
     }
 
     /// A node that keeps all spares never relies on a file. Others learn of a change by an event, a poll or a rescan.
@@ -332,9 +331,8 @@ private:
             v.node = id;
             v.applied = w.applied;
             v.lost_up_to = members_.is_lost(id) ? members_.record().committed().index : losses_.at(id).replaced_at();
-            v.known = node && node->core() && node->chunks().works();
             v.durable = members_.record().log(id).last();
-            if (v.known) v.base = node->core()->base().index;
+            if (node && node->core() && node->chunks().works()) v.base = node->core()->base().index;
             v.stored = [this, on = id](const content_hash& chunk) { return holds(on, chunk); };
         }
         return all;
@@ -356,9 +354,8 @@ private:
     content_checker on_majority_;
     const chunked_contents& contents_ = on_majority_.contents();
     authors_copy authors_;
-    chunks_before_apply before_apply_{world_,
-                                      [this](node_id id, const content_hash& chunk) { return holds(id, chunk); },
-                                      needed_, std::bind_front(&stored_contents::may_lack_content, this)};
+    chunks_before_apply before_apply_{world_, std::bind_front(&stored_contents::is_accounted_for, this), needed_,
+                                      std::bind_front(&stored_contents::may_lack_content, this)};
 };
 
 }  // namespace lockstep::sim

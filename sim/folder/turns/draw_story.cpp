@@ -19,28 +19,22 @@ class story_drawer {
 public:
     explicit story_drawer(std::uint64_t seed) : random_(world(seed).fork("story")), out_(seed) {}
 
-    scenario draw_episodes() && {
-        if (random_.one_in(overlapping_one_in)) out_.let_faults_overlap();
-        return draw_all(&story_drawer::episode);
-    }
-    scenario draw_kills() && {
-        out_.let_faults_overlap();
-        return draw_all(&story_drawer::kill_and_power_failure);
-    }
-
-private:
-    scenario draw_all(void (story_drawer::*add_episode)()) {
+    scenario draw_all(bool of_kills) && {
+        if (of_kills || random_.one_in(overlapping_one_in)) out_.let_faults_overlap();
         vary_options();
         const node_id first = any_node();
         for (const char* name : {"a", "b", "c"}) edit(first, {edit_verb::write, name, {}, some_size()});
         edit(first, {edit_verb::mkdir, "d", {}});
         edit(first, {edit_verb::symlink, "l", "a"});
         out_.barrier(first);
-        for (std::uint64_t left = random_.between(episodes_min, episodes_max); left != 0; --left)
-            (this->*add_episode)();
+        for (std::uint64_t left = random_.between(episodes_min, episodes_max); left != 0; --left) {
+            if (of_kills) kill_and_power_failure();
+            else episode();
+        }
         return std::move(out_.what);
     }
 
+private:
     static constexpr std::uint64_t overlapping_one_in = 4;
     static constexpr std::uint64_t episodes_min = 4, episodes_max = 16;
     static constexpr std::uint64_t edits_in_turn_max = 5;
@@ -456,7 +450,7 @@ private:
 
 }  // namespace
 
-scenario draw_story(std::uint64_t seed) { return story_drawer(seed).draw_episodes(); }
-scenario draw_story_of_kills(std::uint64_t seed) { return story_drawer(seed).draw_kills(); }
+scenario draw_story(std::uint64_t seed) { return story_drawer(seed).draw_all(/*of_kills=*/false); }
+scenario draw_story_of_kills(std::uint64_t seed) { return story_drawer(seed).draw_all(/*of_kills=*/true); }
 
 }  // namespace lockstep::sim::turns

@@ -126,9 +126,7 @@ private:
             provenance_.stopped_cleanly(id);
         },
         common_parts(),
-        what_.tuned.node.hide_conflicts,
-        what_.tuned.spaced_faults,
-        what_.tuned.overlapping_faults};
+        what_.tuned};
     played_story played_;
     provenance provenance_{w_, root_path, what_.tuned};
     granted_rights rights_{w_, root_path};

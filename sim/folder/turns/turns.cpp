@@ -43,7 +43,7 @@ std::string copy_mark_in(const plain_tree& found, const plain_tree& before, node
 /// Any list of steps is a valid story, so that it can be shrunk: a step that is impossible has no effect.
 class player {
 public:
-    explicit player(const stage& on) : on_(on), w_(on.in), model_(on.machines.size(), !on.overlapping_faults) {
+    explicit player(const stage& on) : on_(on), w_(on.in), model_(on.machines.size(), !on.tuned.overlapping_faults) {
         for (const auto& m : on_.machines) {
             nodes_[m->id()] = {};
             m->set_before_call([this, id = m->id()](fs_call call) { before_call(id, call); });
@@ -125,7 +125,7 @@ private:
     /// from which there is nothing to recover.
     bool may_fail(node_id id) const {
         const node_state& node = nodes_.at(id);
-        return !node.lacks_journal && (!on_.spaced_faults || node.is_watching || node.is_stopped);
+        return !node.lacks_journal && (!on_.tuned.spaced_faults || node.is_watching || node.is_stopped);
     }
 
     std::optional<plain_tree> propose(node_id author, const edit_order& order, const plain_tree& before) {
@@ -177,7 +177,8 @@ private:
         start(step.rival);
         pass_barrier(step.rival);
         const plain_tree found = disk(step.rival).tree();
-        model_.replace(*merged(base, *first, *second, copy_mark_in(found, base, step.rival), on_.hides_conflicts));
+        model_.replace(
+            *merged(base, *first, *second, copy_mark_in(found, base, step.rival), on_.tuned.node.hide_conflicts));
         gather();
     }
 
@@ -318,7 +319,7 @@ played_story play(const stage& on, const std::vector<story_step>& story) { retur
 void check_end(const stage& on, const plain_tree& tree) {
     const plain_tree first = user_disk(on.machines.front()->disk(), on.root).tree();
     judge(on.in, "in the end, on node 1",
-          on.overlapping_faults ? first_loss(tree, first) : first_mismatch(tree, first));
+          on.tuned.overlapping_faults ? first_loss(tree, first) : first_mismatch(tree, first));
     for (const auto& m : on.machines)
         judge(on.in, "in the end, on " + node_name(m->id()),
               first_mismatch(first, user_disk(m->disk(), on.root).tree()));

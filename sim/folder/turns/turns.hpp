@@ -4,6 +4,7 @@
 #pragma once
 
 #include <sim/computer/machine.hpp>
+#include <sim/core/tunables.hpp>
 #include <sim/folder/turns/plain_tree.hpp>
 #include <sim/folder/turns/story_step.hpp>
 
@@ -26,9 +27,7 @@ struct stage {
     std::function<void(node_id, std::function<void()> done)> hand_over;
     std::function<void(node_id)> stop;
     metadata_parts parts = 0;  ///< that all nodes replicate
-    bool hides_conflicts = false;
-    bool spaced_faults = false;       ///< see tunables
-    bool overlapping_faults = false;  ///< likewise
+    const tunables& tuned;
 };
 
 struct played_story {

@@ -12,7 +12,6 @@
 #include <sim/folder/checkers/lock_holds.hpp>
 #include <sim/folder/checkers/nothing_lost.hpp>
 #include <sim/folder/checkers/restored_files.hpp>
-#include <sim/folder/checkers/stands_since.hpp>
 #include <sim/folder/checkers/successive_saves.hpp>
 #include <sim/folder/checkers/taken_copy.hpp>
 #include <sim/folder/checkers/trees_equal.hpp>
@@ -576,8 +575,7 @@ struct content_bench {
         checker.applied(entry_of(1, open));
         checker.applied(entry_of(2, file));
         for (std::uint64_t n = 1; n <= 3; ++n)
-            views.push_back(
-                {node_id(n), true, {}, log_index(0), log_index(2), [](const content_hash&) { return true; }});
+            views.push_back({node_id(n), {}, log_index(0), log_index(2), [](const content_hash&) { return true; }});
     }
     std::string verdict() {
         checker.at_end(w);
@@ -660,10 +658,9 @@ TEST_CASE("a node holds an inline content while it is in the log or in the chunk
     CHECK(b.verdict() == "the content of f, committed at index 2, is on 1 of 3 nodes");
 }
 
-TEST_CASE("a node that is down is judged by its disk, and a wiped one counts for earlier contents") {
+TEST_CASE("a wiped node counts as a holder of earlier contents") {
     content_bench b(chunked_create());
     b.views[1].stored = b.views[2].stored = [](const content_hash&) { return false; };
-    b.views[0].known = false;
     b.views[1].lost_up_to = log_index(2);
     CHECK(b.verdict().empty());
     SECTION("the other copy is gone") { b.views[0].stored = b.views[2].stored; }

@@ -52,7 +52,7 @@ TEST_CASE("a content whose list is in pieces needs its manifest, the pieces and 
         CHECK(applying.failed().value_or(failure{}).checker == (missing.empty() ? "" : "chunks_before_apply"));
 
         world keeping{1};
-        const content_view view{node_id(1), true, {}, log_index(0), log_index(2), stored};
+        const content_view view{node_id(1), {}, log_index(0), log_index(2), stored};
         content_checker majority([&] { return std::vector{view}; }, {}, {written, cuts});
         majority.applied(logged(1, open));
         majority.applied(logged(2, file));
