@@ -121,7 +121,7 @@ public:
             return node && node->sync() && !node->sync()->tracker().proposals().empty();
         });
         mounts_.on_return = [this](node_id id, const disk_inode& hidden) {
-            if (const node_type* node = newest()) absent_.came_back(id, hidden, node->committed());
+            if (const node_type* node = newest()) check_absent_files(w_, history_, id, hidden, node->committed());
         };
         directories_.on_allow = [this](node_id id, const std::string& path) {
             if (const folder_program* p = program_of(id)) denials_named_ += names_path(p->node.status(), path);
@@ -651,7 +651,6 @@ private:
                               [this](std::uint64_t key) { return folders_.entries_with(key); }};
     directory_faults directories_{w_, root_path};
     mount_faults mounts_{w_, root_path};
-    absent_files absent_{w_, history_};
     final_syncs syncs_{w_, faults_->log()};
     remembered_log remembered_{w_, record()};
     owed_history owed_{w_, what_.tuned, faults_->log()};

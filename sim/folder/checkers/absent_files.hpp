@@ -13,30 +13,22 @@
 
 namespace lockstep::sim {
 
-class absent_files {
-public:
-    absent_files(world& w, const edit_history& history) : world_(w), history_(history) {}
-
-    /// `hidden` is the directory that is visible again. `newest` is the tree of the node that has applied the most.
-    void came_back(node_id node, const disk_inode& hidden, const folder::tree& newest) {
-        std::set<std::uint64_t> kept;
-        newest.for_each([&](const folder::entry& e) { kept.insert(edit_history::key(e.hash)); });
-        for_each_file(hidden, [&](const disk_inode& file) {
-            const edit_history::closed_content* c = history_.find(file.content);
-            if (!c || !c->committed || c->given_up) return;
-            // Excuse: "Moved files are removed elsewhere, and stay hidden below the mount."
-            // nothing_lost checks such a file at the end of the run.
-            if (c->moved_at != time_point{}) return;
-            world_.judged(checker_id::absent_files);
-            if (kept.contains(edit_history::key(file.content))) return;
-            world_.fail(exit_class::correctness, "the content that " + node_name(c->node) + " closed as " + c->path +
-                                                     " was removed while it was hidden from " + node_name(node));
-        });
-    }
-
-private:
-    world& world_;
-    const edit_history& history_;
-};
+/// `hidden` is the directory that is visible again. `newest` is the tree of the node that has applied the most.
+inline void check_absent_files(world& w, const edit_history& history, node_id node, const disk_inode& hidden,
+                               const folder::tree& newest) {
+    std::set<std::uint64_t> kept;
+    newest.for_each([&](const folder::entry& e) { kept.insert(edit_history::key(e.hash)); });
+    for_each_file(hidden, [&](const disk_inode& file) {
+        const edit_history::closed_content* c = history.find(file.content);
+        if (!c || !c->committed || c->given_up) return;
+        // Excuse: "Moved files are removed elsewhere, and stay hidden below the mount."
+        // nothing_lost checks such a file at the end of the run.
+        if (c->moved_at != time_point{}) return;
+        w.judged(checker_id::absent_files);
+        if (kept.contains(edit_history::key(file.content))) return;
+        w.fail(exit_class::correctness, "the content that " + node_name(c->node) + " closed as " + c->path +
+                                            " was removed while it was hidden from " + node_name(node));
+    });
+}
 
 }  // namespace lockstep::sim

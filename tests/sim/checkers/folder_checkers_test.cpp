@@ -295,7 +295,6 @@ TEST_CASE("a missing closed content counts as lost, unless a user removed or rep
 TEST_CASE("a committed file must stay in the tree while its disk is hidden") {
     disk_bench b;
     edit_history history;
-    absent_files checker(b.w, history);
     b.write("/data", "f", "text");
     history.closed(node_id(2), "f", as_bytes("text"), {}, false);
     folder::entry file;
@@ -304,7 +303,7 @@ TEST_CASE("a committed file must stay in the tree while its disk is hidden") {
     file.hash = sha256(as_bytes("text"));
     folder::tree tree;
     const auto verdict = [&] {
-        checker.came_back(node_id(1), *b.disk.find("/data"), tree);
+        check_absent_files(b.w, history, node_id(1), *b.disk.find("/data"), tree);
         return b.verdict();
     };
     CHECK(verdict().empty());  // not committed yet
