@@ -57,6 +57,7 @@ public:
     }
     /// A barrier has shown that the node has dealt with all its files.
     void caught_up(time_point now, const sim_disk& disk) {
+        if (std::exchange(power_losses_, disk.power_losses()) != disk.power_losses()) boot_known_from_ = now;
         if (records_ != records::whole) return;
         old_files_until_ = std::min(old_files_until_, now);
         last_old_inode_ = std::min(last_old_inode_, disk.last_serial());
@@ -68,6 +69,10 @@ public:
     bool lacks_records() const noexcept { return records_ != records::whole; }
     /// Whether the node could take an old version, or rights that it had lent itself, for an edit at that time.
     bool may_have_old_files(time_point at) const noexcept { return at < old_files_until_; }
+    /// Whether the node had yet to catch up after its last power failure at that time.
+    bool precedes_recovery_from_boot(time_point at, const sim_disk& disk) const {
+        return power_losses_ != disk.power_losses() || at < boot_known_from_;
+    }
     /// The serial number of the newest file that the node may be unable to identify, or 0.
     std::uint64_t last_old_inode() const noexcept { return last_old_inode_; }
     /// The contents up to this index may have gone with an earlier state.
@@ -107,6 +112,8 @@ private:
     log_index replaced_at_;
     records records_ = records::whole;
     time_point old_files_until_{};
+    std::uint64_t power_losses_ = 0;  ///< before the last barrier
+    time_point boot_known_from_{};    ///< the first barrier after them
     std::uint64_t last_old_inode_ = 0;
     bool is_hit_ = false;
 };

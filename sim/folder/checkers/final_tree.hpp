@@ -47,15 +47,16 @@ public:
 
 private:
     bool may_look_old(node_id id, byte_view save) const {
+        const auto* const closed = history_.find(save);
+        const time_point at = closed ? closed->at : time_point{};
         // Only the timestamps tell a node whether a save came after a boot.
         // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
-        const bool hides_boot = disk_of(id).power_losses() != 0 && machines_[id.value - 1]->clock_was_set_back();
+        const bool is_near_boot = losses_.at(id).precedes_recovery_from_boot(at, disk_of(id));
+        if (is_near_boot && machines_[id.value - 1]->clock_was_set_back()) return true;
         // Excuse: "Edits and contents that only this member has stay on its disk."
-        if (hides_boot || !members_.is_present(id)) return true;
         // Excuse: "If the node has lost its record of the files on its disk, edits that were made while it was stopped
         // become conflict copies"
-        const auto* const closed = history_.find(save);
-        return losses_.at(id).may_have_old_files(closed ? closed->at : time_point{});
+        return !members_.is_present(id) || losses_.at(id).may_have_old_files(at);
     }
     sim_disk& disk_of(node_id id) const { return machines_[id.value - 1]->disk(); }
 
