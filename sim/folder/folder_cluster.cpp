@@ -359,8 +359,12 @@ private:
     }
     void judge_stand_ins(log_index index, const folder::command& command, const folder::tree& tree) {
         stand_ins_.applied(index, command, tree);
-        if (!what_.tuned.servers.has_stand_ins()) return;
-        if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);  // it may be merged
+        // A node with stand-ins merges its user's mode with the committed one. stand_ins.hpp judges the result.
+        const server_tunables& servers = what_.tuned.servers;
+        const node_id author = command.session.node;
+        const bool may_merge = lists(servers.late_accounts, author) || lists(servers.slow_lookups, author);
+        if (servers.has_stand_ins() && may_merge && command.type == folder::entry_type::directory)
+            history_.gave_mode(command.mode);
     }
 
     void begin_workload() override {
