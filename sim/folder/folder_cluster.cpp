@@ -237,6 +237,7 @@ private:
     void add_feed_client(node_id home, machine_users& u) {
         const feed_listing listing(w_, home, history_, std::bind_front(&committed_past::tree_at, &owed_.past()));
         u.feed = std::make_unique<feed_client>(w_, home, what_.nodes, listing, [this](node_id id) {
+            // Excuse: "If the node has lost its record of the files on its disk"
             const sim_disk* const disk = may_have_old_files(id) ? nullptr : &machines()[id.value - 1]->disk();
             return feed_client::source{has_parts(what_.tuned, id) ? nullptr : history_of(id), disk,
                                        folders_.reader(id) ? &folders_.reader(id)->history() : nullptr};
@@ -270,6 +271,7 @@ private:
         auto ended = [this, id, asked = promises_.asked(disk, path), done = std::move(done)](const barrier_result& r) {
             if (r.ok && told_of_edits(id, asked.at)) barrier_passed(*machines()[id.value - 1], asked);
             if (!r.ok) promises_.failed(id, asked, r);
+            // Excuse: "A disk that ignores case keeps only one of two names that differ only in case."
             const bool may_collide = what_.tuned.disks_without_case != 0 && asked.path.empty();
             done(r.ok || (may_collide && r.why == barrier_failure::unwritable));
         };
@@ -314,6 +316,7 @@ private:
     /// events silently, which Linux never does. Nor does it wait for paths reported as inaccessible.
     bool told_of_edits(node_id id, time_point since) const {
         if (what_.tuned.kernel_events.is_unreliable()) return false;
+        // Excuse: "A mount hides files from the node"
         return directories_.allowed_all(id, since) && mounts_.all_seen(id, since) &&
                std::ranges::all_of(program_of(id)->node.status().skipped.first, has_stand_ins);
     }
@@ -334,6 +337,7 @@ private:
         for (auto& m : machines()) {
             node_type* const node = node_of(*m);
             const std::size_t restored = node ? settle_mounts(*node, m->id(), mounts_, w_.now()) : 0;
+            // Excuse: "When the mount goes, hidden files are sent even if they are outdated."
             if (restored != 0) provenance_.lost_records(m->id());
             if (restored != 0) restored_.may_take(m->id());
             // A node holds the removal of its last files if `.lockstep` vanished at the same time.
@@ -482,6 +486,7 @@ private:
     }
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
+        // Excuse: "A file without a spare copy is overwritten on every node at once."
         const bool lacks_content = why.contains(error_code(errc::no_content).message());
         if (!lacks_content || !contents_.proposes_destroyed(m.id(), liveness_->data_nodes()))
             return admin_.is_told_of_removal(m.id(), why);
@@ -524,6 +529,7 @@ private:
         for (const disk_inode* file : files) {
             // Restoring only the files discards the newer contents on purpose. If the state is restored too, committed
             // contents must survive.
+            // Excuse: "The old files count as edits. They replace newer files, and removed files return."
             if (what == restored::files) history_.given_up(file->content);
             if (what == restored::everything) history_.may_be_lost(file->content);
         }
@@ -562,6 +568,7 @@ private:
         for (write_order& order : orders_) order.applied(index, command, tree);
         for (whole_releases& releases : releases_) releases.applied(command, tree);
         if (what_.tuned.single_copies) conflicts_.applied(index, command, tree);
+        // Excuse: "The old files count as edits."
         if (may_have_old_files(command.session.node)) {
             locks_.edited_without_lock(index, command, history_);
             if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);
