@@ -313,10 +313,10 @@ private:
     }
     static bool has_stand_ins(const skipped_path& p) { return p.why.starts_with(sync::stand_in_reason); }
     /// Whether a barrier must cover every file closed on this node. It promises nothing in a run whose kernel loses
-    /// events silently, which Linux never does. Nor does it wait for paths reported as inaccessible.
+    /// events silently, which Linux never does.
     bool told_of_edits(node_id id, time_point since) const {
         if (what_.tuned.kernel_events.is_unreliable()) return false;
-        // Excuse: "A mount hides files from the node"
+        // Excuse: "It does not wait for paths that the node may not read, or whose disk is missing."
         return directories_.allowed_all(id, since) && mounts_.all_seen(id, since) &&
                std::ranges::all_of(program_of(id)->node.status().skipped.first, has_stand_ins);
     }
@@ -363,7 +363,7 @@ private:
     }
     void judge_stand_ins(log_index index, const folder::command& command, const folder::tree& tree) {
         stand_ins_.applied(index, command, tree);
-        // A node with stand-ins merges its user's mode with the committed one. stand_ins.hpp judges the result.
+        // Excuse: "A server that lacks an account merges its user's change of rights with the committed ones"
         const server_tunables& servers = what_.tuned.servers;
         const node_id author = command.session.node;
         const bool may_merge = lists(servers.late_accounts, author) || lists(servers.slow_lookups, author);

@@ -57,8 +57,6 @@ public:
         disk.add_observer(*this);
         credit_all();
     }
-    edit_credits(const edit_credits&) = delete;
-    edit_credits& operator=(const edit_credits&) = delete;
 
     /// Acts as if a user had just put each file in its place.
     // Excuse: "edits that were made while it was stopped become conflict copies, and files that were removed in that
@@ -201,7 +199,6 @@ private:
         std::set<std::pair<std::uint64_t, std::int64_t>> overwritten;  ///< contents, each with its mtime
     };
 
-    void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
     void altering(const disk_inode& file, alteration how) override {
         if (disk_.actor() == sim_disk::user && (how == alteration::overwrite || how == alteration::decay))
             accounts_[file.serial].overwritten.emplace(edit_history::key(file.content), file.mtime_ns);

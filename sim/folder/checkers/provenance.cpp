@@ -262,8 +262,8 @@ private:
         if (found && found->call <= first_call() && found->inode == claimed_.front().inode) claimed_.push_back(*found);
     }
 
-    /// A node with stand-ins merges its user's mode, owner and ACLs with the committed ones, so it sends values that its
-    /// disk never had. granted_rights.hpp and stand_ins.hpp judge those.
+    /// The node then sends values that its disk never had. granted_rights.hpp and stand_ins.hpp judge those.
+    // Excuse: "A server that lacks an account merges its user's change of rights with the committed ones"
     bool may_be_merged(aspect what) const {
         const bool is_of_rights = what == aspect::mode || what == aspect::owner || what == aspect::acls;
         return is_of_rights && subject_.has_stand_ins && credits_.stores(owner_part);
@@ -380,9 +380,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
     if (change.empty() || (author && tuned_.overlapping_faults && is_harmless)) return;
     const std::string kind = "committed " + change + " that none of its users made";
     world_.fail(exit_class::correctness,
-                "node " + std::to_string(id.value) + " " + kind + ": " + command.path + ", at index " +
-                    std::to_string(index.value),
-                kind);
+                node_name(id) + " " + kind + ": " + command.path + ", at index " + std::to_string(index.value), kind);
 }
 
 std::string provenance::unfounded_change(watched_node& author, const folder::command& command,
