@@ -39,3 +39,21 @@ TEST_CASE("a draft gets its name back although the first renames fail") {
     CHECK(w.staging().size() == 1);
     CHECK(w.staging().contains(draft));
 }
+
+TEST_CASE("a file in staging is deleted when its disk is back") {
+    using namespace sync_test;
+    disk_world w;
+    w.write(".lockstep/staging/new-1", "old");
+    w.box().set_call_faults([](const sim::pending_call& call) {
+        return call.kind == sim::fs_call::open_directory ? make_error_code(errc::not_found) : error_code();
+    });
+    lockstep::detail::staging_sweeper sweeper(w.box().system()->runtime, w.fs(), w.root());
+    sweeper.add_unless_deleted({}, "new-1", make_error_code(errc::not_found));
+    w.wait(std::chrono::seconds(5));
+    CHECK(sweeper.waits_for({}));
+    CHECK_FALSE(sweeper.is_stuck());
+    w.box().set_call_faults({});
+    w.wait(std::chrono::seconds(5));
+    CHECK_FALSE(sweeper.waits_for({}));
+    CHECK(w.staging().empty());
+}

@@ -321,7 +321,7 @@ private:
     /// Deletes the build's file from staging. Jobs of a lane run in order, so pending writes to the file end first.
     void remove(std::shared_ptr<builder_type> file) {
         auto done = [this, volume = file->volume(), name = file->name()](const result<>& removed) {
-            if (detail::is_transient(removed.error())) context_.sweeper.add_failed(volume, name);
+            context_.sweeper.add_unless_deleted(volume, name, removed);
         };
         offload(
             context_.rt, lane::large, [builder = std::move(file)] { return builder->remove(); },

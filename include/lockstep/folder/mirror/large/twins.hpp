@@ -117,7 +117,7 @@ private:
         in_staging(
             file.volume, [name = file.name](auto& fs, auto& staging) { return fs.remove_file(staging, name); },
             [this, volume = file.volume, name = file.name](const result<>& removed) {
-                if (detail::is_transient(removed.error())) context_.sweeper.add_failed(volume, name);
+                context_.sweeper.add_unless_deleted(volume, name, removed);
             });
     }
 

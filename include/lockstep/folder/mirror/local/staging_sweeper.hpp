@@ -1,6 +1,6 @@
 // Deletes files in staging that nothing refers to: those of a large removal, and those whose deletion has failed.
 // Freeing blocks is the slowest part of a removal, so it runs beside the batches. A start deletes the remaining files.
-// A draft is not deleted, but gets its name back (see discard_built()).
+// The files of an absent disk wait for its return. A draft is not deleted, but gets its name back (see discard_built()).
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -45,6 +45,8 @@ public:
     bool idle() const noexcept { return !is_running_; }
     /// Whether a file is still there because its deletion has failed.
     bool is_stuck() const noexcept { return is_stuck_; }
+    /// Whether a file is still there because its disk was absent at the last try.
+    bool waits_for(const std::string& volume) const noexcept { return absent_.contains(volume); }
     /// The volumes that were absent at the start. Only a start deletes the files that an earlier run has left there.
     const std::set<std::string>& uncleared_volumes() const noexcept { return uncleared_; }
 
@@ -55,15 +57,25 @@ public:
     }
     /// Call when the deletion of a file has failed. The precondition is that of add().
     void add_failed(const std::string& volume, const std::string& name) {
-        is_stuck_ = true;
+        is_stuck_ = is_stuck_ || !waits_for(volume);
         if (failed_.empty()) rt_.schedule(rt_.now() + retry_after, alive_.guard([this] { retry(); }));
         if (failed_.size() < waiting_max) failed_.push_back({volume, name});
+    }
+    /// Call with the result of a deletion elsewhere. After not_found, the file may lie on a disk that is absent.
+    void add_unless_deleted(const std::string& volume, const std::string& name, const result<>& deleted) {
+        if (is_transient(deleted.error())) add_failed(volume, name);
+        else if (!deleted) add(volume, {name});
     }
 
 private:
     struct file {
         std::string volume;
         std::string name;
+    };
+
+    struct remains {
+        std::vector<std::string> names;  ///< those that are worth another try
+        bool is_absent = false;
     };
 
     void retry() {
@@ -73,7 +85,7 @@ private:
     void sweep() {
         is_running_ = !waiting_.empty();
         if (!is_running_) {
-            is_stuck_ = !failed_.empty();
+            is_stuck_ = std::ranges::any_of(failed_, [this](const file& f) { return !waits_for(f.volume); });
             return;
         }
         const std::string volume = waiting_.back().volume;
@@ -85,24 +97,27 @@ private:
             std::ranges::any_of(names, [](const std::string& name) { return !sync::draft_named_in(name).empty(); });
         lockstep::offload(
             rt_, lane::large, [&fs = fs_, root = root_, volume, names] { return remove(fs, root, volume, names); },
-            alive_.guard([this, volume, has_drafts](const std::vector<std::string>& left) {
-                for (const std::string& name : left) add_failed(volume, name);
+            alive_.guard([this, volume, has_drafts](const remains& left) {
+                if (left.is_absent) absent_.insert(volume);
+                else absent_.erase(volume);
+                for (const std::string& name : left.names) add_failed(volume, name);
                 if (has_drafts && thin_) thin_->staging_changed();
                 sweep();
             }));
     }
 
-    /// Returns the names that are worth another try. Blocking.
-    static std::vector<std::string> remove(FileSystem& fs, const sync::root_location& where, const std::string& volume,
-                                           const std::vector<std::string>& names) {
+    /// Blocking.
+    static remains remove(FileSystem& fs, const sync::root_location& where, const std::string& volume,
+                          std::vector<std::string> names) {
         auto root = sync::open_root(fs, where);
-        auto staging = root ? sync::open_staging(fs, *root, volume) : root.error();
-        std::vector<std::string> left;
-        for (const std::string& name : names) {
-            const bool is_left = staging ? sync::discard_built(fs, *staging, name) : is_transient(staging.error());
-            if (is_left) left.push_back(name);
-        }
-        return left;
+        const error_code why =
+            !root || volume.empty() ? root.error() : sync::open_top_of_volume(fs, *root, volume).error();
+        if (why) return {std::move(names), /*is_absent=*/!is_transient(why)};
+        auto staging = sync::open_staging(fs, *root, volume);
+        std::erase_if(names, [&](const std::string& name) {
+            return !(staging ? sync::discard_built(fs, *staging, name) : is_transient(staging.error()));
+        });
+        return {std::move(names)};
     }
 
     Runtime& rt_;
@@ -112,6 +127,7 @@ private:
     std::vector<file> waiting_;
     std::vector<file> failed_;
     std::set<std::string> uncleared_;
+    std::set<std::string> absent_;
     bool is_running_ = false;
     bool is_stuck_ = false;
     lifetime alive_;

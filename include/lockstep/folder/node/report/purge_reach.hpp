@@ -22,19 +22,21 @@ bool is_writing_up_to(const Condition& node, log_index index) {
 template <class Condition>
 std::vector<std::string> obstacles_to_purge(const Condition& node, log_index index) {
     if (!node.mirror() || node.mirror()->root_missing()) return {"it waits for " + node.waiting_for()};
+    const auto& sweeper = node.mirror()->sweeper();
     std::vector<std::string> all;
     mirror_status status;
     node.mirror()->fill(status);
     if (status.aside.count != 0) all.emplace_back("it has files in .lockstep/aside, which a purge leaves");
     node.mirror()->tracker().local().for_each_mount_or_held(
         [&](const sync::local_record& top, const std::string& path) {
-            if (sync::is_hold_of_mount(top.held))
+            if (sync::is_hold_of_mount(top.held) || sweeper.waits_for(path))
                 all.push_back("the disk of " + path + " is absent, and is purged when it is back");
         });
-    for (const std::string& volume : node.mirror()->sweeper().uncleared_volumes())
+    for (const std::string& volume : sweeper.uncleared_volumes())
         all.push_back("it has started without the disk of " + volume +
                       ", and clears its .lockstep/staging only at a start with that disk");
-    if (node.mirror()->sweeper().is_stuck()) all.emplace_back("it cannot delete old files in .lockstep/staging");
+    if (sweeper.is_stuck() || sweeper.waits_for(""))
+        all.emplace_back("it cannot delete old files in .lockstep/staging");
     if (const std::string paths = node.unwritable_at(index); !paths.empty()) all.push_back("it cannot write " + paths);
     return all;
 }
