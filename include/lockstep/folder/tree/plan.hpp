@@ -27,8 +27,9 @@ struct action {
     entry_id entry;
     std::string path;
     std::string to_path;
-    local_entry result;                         ///< the state of the entry after the step; for removals, before it
-    std::optional<std::uint32_t> final_mode{};  ///< of a directory, if this is the first of two changes of its rights
+    local_entry result;  ///< the state of the entry after the step; for removals, before it
+    /// If this is the first of two changes of a directory's rights: the mode that edits below it name until the second.
+    std::optional<std::uint32_t> users_mode{};
     friend bool operator==(const action&, const action&) = default;
 };
 

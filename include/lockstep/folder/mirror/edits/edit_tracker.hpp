@@ -230,8 +230,8 @@ public:
         bases_.forget(entry);
         if (committed.find(entry)) closed_modes_.erase(entry);
     }
-    /// Call after placed() for a directory whose mode is on the way to `final_mode`. No user gave the mode in between.
-    void restricted(entry_id directory, std::uint32_t final_mode) { closed_modes_[directory] = final_mode; }
+    /// Call after placed() for a directory between two steps of a change of its mode. No user gave the mode in between.
+    void restricted(entry_id directory, std::uint32_t users_mode) { closed_modes_[directory] = users_mode; }
     /// The modes of the directories above `path`, as users gave them: without this node's temporary changes.
     LOCKSTEP_DECL folder::detail::parent_modes modes_above(entry_id parent, const std::string& path) const;
     /// Stores the volume number (volume_identity.hpp) in the local record of the volume's top directory.

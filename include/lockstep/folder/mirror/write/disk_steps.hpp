@@ -82,7 +82,7 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
             else if (record.type == folder::entry_type::file)
                 action.original = folder::original_name(committed, step.entry);
             action.record = record;
-            action.final_mode = step.final_mode;
+            action.users_mode = step.users_mode;
             action.sync_content = unconfirmed.contains(step.entry) && tracker.needs_sync(step.entry);
             actions.push_back(std::move(action));
         }

@@ -565,7 +565,7 @@ private:
             tracker_.removed(action.entry);
         } else if (action.what == kind::confirm) confirmed(action.entry, outcome.record);
         else if (action.what != kind::forget) tracker_.placed(outcome.record);
-        if (action.final_mode) tracker_.restricted(action.entry, *action.final_mode);
+        if (action.users_mode) tracker_.restricted(action.entry, *action.users_mode);
         scans_.done(action, outcome, tracker_.local());
         if (outcome.displaced) add_displaced(*outcome.displaced);
         if (outcome.rights_dropped)

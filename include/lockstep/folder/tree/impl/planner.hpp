@@ -317,7 +317,9 @@ private:
         result.metadata = edited(wanted.metadata, result.mode);
         if (has_rights_of(there, result)) return;
         emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
-        plan_.actions.back().final_mode = committed_.find(wanted.id)->mode;
+        // Until the directory is opened, a save in it is made in a closed place, and must say so (late_edits.hpp).
+        const std::uint32_t mode = committed_.find(wanted.id)->mode;
+        plan_.actions.back().users_mode = (wider_for_others(mode, result.mode) & 0011) != 0 ? there.mode : mode;
     }
 
     /// The wanted mode without the permissions that others do not have yet.
