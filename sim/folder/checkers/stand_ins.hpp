@@ -110,7 +110,7 @@ private:
 /// A save brings a new file. If that looks like the old one, nobody can tell it from a copy of the old one's rights.
 inline std::optional<rights_edit> as_edit_of_old_file(rights_edit old, const rights_edit& inherited) {
     const acl_entries& acl = inherited.after.metadata.access;
-    if (acl != old.before.metadata.access && acl != inherited.real.metadata.access) return std::nullopt;
+    if (acl != old.before.metadata.access && !acl.empty()) return std::nullopt;
     old.after = inherited.after;
     if (old.after.metadata.group != old.before.metadata.group) old.after.metadata.group = inherited.real.metadata.group;
     return old;
