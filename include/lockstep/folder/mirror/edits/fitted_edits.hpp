@@ -42,9 +42,8 @@ inline acl_entries merged_acl(const acl_entries& now, const acl_entries& before,
     for (acl_entry& e : list) {
         const bool is_unchanged = std::ranges::count(before, acl_entry{e.tag, {e.who.number}, e.rights}) != 0;
         const auto theirs = std::ranges::find_if(committed, [&](const acl_entry& c) { return is_same_subject(c, e); });
-        // The bits that a directory's first mask takes from its group are proposed earlier, as a mode. The entry keeps them.
-        const unsigned masked = e.tag == acl_tag::owning_group && has_mask(now) && !has_mask(before) ? e.rights : 0u;
-        if (is_unchanged && theirs != committed.end()) e.rights = static_cast<std::uint8_t>(theirs->rights | masked);
+        // The disk shows only real bits, although `committed` lacks those that were taken away ahead of this edit.
+        if (is_unchanged && theirs != committed.end()) e.rights |= theirs->rights;
         has_new_entries = has_new_entries || (!is_unchanged && e.tag != acl_tag::mask && e.tag != acl_tag::others);
     }
     for (const acl_entry& c : committed) {
