@@ -285,7 +285,9 @@ LOCKSTEP_DECL edit_tracker::flaw edit_tracker::flaw_of(const finding& found, con
 /// them at the command's place instead. So that place gets the name of a conflict copy too.
 LOCKSTEP_DECL void edit_tracker::keep_off_the_name(folder::command& command, folder::version base) const {
     command.content_base = {};
-    std::string name = folder::conflict_name(command.where.name, session_.node, base, /*counter=*/0);
+    // An uncommitted file has no version, but a name with the index 0 would not count as that of a copy.
+    const log_index index = std::max(base, log_index(1));
+    std::string name = folder::conflict_name(command.where.name, session_.node, index, /*counter=*/0);
     std::string path = folder::join(split_path(command.path).parent, name);
     if (!folder::is_within_limits(path)) return;
     command.where.name = std::move(name);
