@@ -181,10 +181,7 @@ private:
             command.what == folder::operation::write ? after.find(command.entry) : nullptr;
         const bool has_lost = written && written->hash != command.hash;
         if (has_lost) authors_[written->id].insert(author());
-        after.for_each([&](const folder::entry& e) {
-            const folder::entry* const old = tree_.find(e.id);
-            if (!old || *old != e) authors_[e.id].insert(has_lost ? author() : by);
-        });
+        diff(tree_, after, [&](entry_id id, auto*, auto*) { authors_[id].insert(has_lost ? author() : by); });
     }
 
     bool is_only_by(const author& one, const folder::tree& in, entry_id id) const {
