@@ -107,7 +107,8 @@ LOCKSTEP_DECL bool edit_tracker::waits_to_open(const finding& found, const local
     const auto at = openings_.find(old.id);
     if (at == openings_.end() && (!access.lets_in || !has_entries(old.id))) return false;
     if (at == openings_.end() || !at->second.has_rights_of(found) || !same_inode(old.disk, found.disk)) {
-        begin_opening(found, access.lets_in && access.shuts_out, generation);
+        // If only the mode shuts people out, narrow_first() does all of that, and later saves need not wait.
+        begin_opening(found, /*shuts_out=*/detail::changes_since(old, found.metadata).sets != 0, generation);
     } else if (at->second.is_clear) {
         end_opening(old.id);
         return false;
