@@ -510,7 +510,8 @@ private:
     LOCKSTEP_DECL void begin_opening(const finding& found, bool shuts_out, std::uint64_t generation);
     LOCKSTEP_DECL void end_opening(entry_id entry);
     LOCKSTEP_DECL bool waits_to_open(const finding& found, const local_record& old, std::uint64_t generation);
-    LOCKSTEP_DECL bool waits_for_closing(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void close_replaced(const finding& found, const folder::tree& committed, std::uint64_t generation);
+    LOCKSTEP_DECL bool waits_for_closing(const finding& found, const folder::tree& committed, std::uint64_t generation);
     LOCKSTEP_DECL void visit_anew(entry_id entry, opening& o);
     LOCKSTEP_DECL void revisit_moved(const local_record& moved);
     LOCKSTEP_DECL bool visit_next(entry_id top, opening& o, time_point now, const pending_reads& pending,

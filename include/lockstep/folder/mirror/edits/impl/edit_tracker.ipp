@@ -55,7 +55,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
             return scan_when_decided(found.entry, found.path, generation);
         }
     }
-    if (waits_for_closing(found, generation)) return;
+    if (waits_for_closing(found, committed, generation)) return;
     switch (found.what) {
         case kind::appeared: return find_new(found, generation, committed);
         case kind::changed: return find_changed(found, generation, committed);

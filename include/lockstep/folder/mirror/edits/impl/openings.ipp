@@ -6,6 +6,7 @@
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/edits/metadata_edits.hpp>
 #include <lockstep/folder/mirror/local/missing_accounts.hpp>
+#include <lockstep/folder/tree/late_edits.hpp>
 #include <lockstep/folder/tree/move_order.hpp>
 
 #include <algorithm>
@@ -150,9 +151,35 @@ LOCKSTEP_DECL void edit_tracker::narrow_first(const finding& found, std::uint64_
     propose(std::move(command), generation);
 }
 
+/// Call for a save that has to follow an opening. It may hide a redaction from before the opening, so the committed version
+/// gets a mode that keeps it as private as it is. The save then brings the mode on the disk back.
+LOCKSTEP_DECL void edit_tracker::close_replaced(const finding& found, const folder::tree& committed,
+                                                std::uint64_t generation) {
+    local_record record = *local_.find(found.entry);
+    const folder::entry* const old = committed.find(record.id);
+    if (!old || old->type != folder::entry_type::file) return;
+    // The save must not undo another node's edit, and a fitted file does not show its mode.
+    if (old->hash != record.hash || old->mode != record.mode || record.mode != found.mode() || record.fit)
+        return close_winner(record.id, committed, generation);
+    const auto way = folder::detail::modes_above(committed, old->where.parent, *committed.path_of(record.id));
+    const std::uint32_t lost_bits = record.mode & ~folder::detail::mode_within(way, *old);
+    if (lost_bits == 0) return;
+    record.mode &= ~lost_bits;
+    record.disk.mode &= ~lost_bits;  // so that the next scan reports a chmod
+    record.metadata = folder::edited(record.metadata, record.mode);
+    folder::command command = move_to(record.where, record);
+    command.what = folder::operation::set_attributes;
+    command.path = found.path;
+    command.mode = record.mode;
+    command.sets_mtime = false;
+    put(record);
+    propose(std::move(command), generation);
+}
+
 /// Ensures that each directory above the finding shuts people out on other nodes before they get this edit. Returns true
 /// if the finding must wait for that. Its path is then scanned again.
-LOCKSTEP_DECL bool edit_tracker::waits_for_closing(const finding& found, std::uint64_t generation) {
+LOCKSTEP_DECL bool edit_tracker::waits_for_closing(const finding& found, const folder::tree& committed,
+                                                   std::uint64_t generation) {
     using enum finding::kind;
     if (delayed_.empty() && openings_.empty()) return false;
     if (found.what != appeared && found.what != changed && found.what != moved) return false;
@@ -168,6 +195,7 @@ LOCKSTEP_DECL bool edit_tracker::waits_for_closing(const finding& found, std::ui
             std::uint64_t& oldest = o.later_scans.try_emplace(found.path, generation).first->second;
             oldest = std::min(oldest, generation);
             o.generation = std::min(o.generation, generation);
+            if (found.what == changed) close_replaced(found, committed, generation);
             return true;
         }
         if (!delayed_.contains(above->id) || !access_by_move(above->id, above->where).shuts_out) continue;
