@@ -60,8 +60,13 @@ public:
         content_chunks chunks{{sha256(command.content.view())}, {}};
         for (const content::chunk_ref& ref : manifest->refs)
             (manifest->level == 1 ? chunks.data : chunks.list).push_back(ref.hash);
-        if (manifest->level != 1 && history_) chunks.data = chunks_of(history_->bytes_of(command.hash), cuts_);
+        if (manifest->level != 1) chunks.data = data_of(command);
         return chunks;
+    }
+    /// Needs no manifest, but finds only a content that a user wrote.
+    std::vector<content_hash> data_of(const folder::command& command) const {
+        if (!command.chunked || !history_) return {};
+        return chunks_of(history_->bytes_of(command.hash), cuts_);
     }
     const content::chunking& cuts() const noexcept { return cuts_; }
 

@@ -161,8 +161,10 @@ public:
     /// Whether the node has proposed a content that users have destroyed on all `nodes`.
     bool proposes_destroyed(node_id id, const std::vector<node_id>& nodes) {
         if (!node_(id) || !node_(id)->sync()) return false;
+        const auto is_gone = [&](const content_hash& chunk) { return is_destroyed(chunk, nodes); };
+        // The tracker keeps its commands without their manifests.
         for (const auto& [sequence, proposal] : node_(id)->sync()->tracker().proposals())
-            if (is_destroyed(proposal.command, nodes)) return true;
+            if (std::ranges::any_of(needed_.data_of(proposal.command), is_gone)) return true;
         return false;
     }
 
