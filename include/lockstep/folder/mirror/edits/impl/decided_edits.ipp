@@ -4,9 +4,11 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/edits/shown_edits.hpp>
+#include <lockstep/folder/tree/late_edits.hpp>
 #include <lockstep/folder/tree/parent_modes.hpp>
 
 #include <algorithm>
+#include <ranges>
 
 namespace lockstep::sync {
 
@@ -274,14 +276,21 @@ LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::modes_above(entry_id pa
     return folder::detail::modes_above(users_view{*this}, parent, path);
 }
 
-/// The item's own modes date from its displacement. They serve if its directory has moved, or is forgotten.
+/// The item's own modes date from its displacement. They serve if its directory has moved, or is forgotten. They also
+/// serve for a directory that was opened since, because the writer has opened the file in a closed place.
 LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::last_modes_above(const displaced_item& item) const {
     const entry_id parent = item.expected.where.parent;
     const split_path at(item.path);
-    if (local_.path_of(parent) == at.parent) return modes_above(parent, item.path);
-    if (const auto* const modes = removed_directories_.find(parent, at.parent)) return *modes;
     const bool fits = item.parent_modes.size() == folder::detail::parents_in(item.path);
-    return fits ? item.parent_modes : folder::detail::parent_modes();
+    const auto* const removed = removed_directories_.find(parent, at.parent);
+    folder::detail::parent_modes modes = fits ? item.parent_modes : folder::detail::parent_modes();
+    if (local_.path_of(parent) == at.parent) modes = modes_above(parent, item.path);
+    else if (removed) modes = *removed;
+    if (!fits || std::ranges::none_of(item.parent_modes, folder::detail::is_closed)) return modes;
+    modes.resize(item.parent_modes.size());
+    for (auto&& [now, then] : std::views::zip(modes, item.parent_modes))
+        if ((now.mode & ~then.mode & 0011) != 0) now = then;
+    return modes;
 }
 
 LOCKSTEP_DECL void edit_tracker::adopted(const local_record& record) {
