@@ -82,6 +82,7 @@ public:
     }
 
     void spend(const std::set<std::uint64_t>& contents_of_entry) {
+        if (precedes_move()) return;
         for (const edit_credits::credit& c : claimed_) {
             credits_.spend(c, command_.path);
             if (command_.what == folder::operation::move && after_.find(command_.entry) && !has_replaced_moved_file(c))
@@ -116,30 +117,20 @@ private:
     std::string new_file() {
         // The credit of a user who has moved the torn file since must stay.
         // Excuse: "looks torn, for example because it is empty or ends in zeros, it becomes a conflict copy"
-        if (!claim(aspect::torn, content()) && !claim(aspect::content, content()) && !claim_undamaged() &&
-            !claim_lost_save())
+        if (!claim(aspect::torn, content()) && !claim(aspect::content, content()) && !claim_undamaged())
             return returns_with_its_directory() ? "" : "a new file";
-        if (!precedes_move()) claim_along(aspect::arrival, type());
+        claim_along(aspect::arrival, type());
         claim_along(aspect::mode, command_.mode);
         claim_along(aspect::mtime, mtime());
         return {};
     }
 
-    /// A write is committed before its file's move out of a closed directory, even if it becomes a conflict copy.
+    /// A write is committed before its file's move out of a closed directory. If that move comes to nothing, the node
+    /// sends the same bytes as a new file, so the write uses up no credit.
     bool precedes_move() const {
         const folder::entry* const old = before_.find(command_.entry);
         return command_.what == folder::operation::write && old && old->where.parent != command_.where.parent &&
                old->placement_version == command_.placement_base;
-    }
-
-    /// If such a write has lost a conflict, the moved file is new, although the copy has spent its content's credit.
-    bool claim_lost_save() {
-        if (command_.what != folder::operation::create) return false;
-        bool has_copy = false;
-        before_.for_each([&](const folder::entry& e) {
-            has_copy |= e.hash == command_.hash && e.id.session.node == command_.session.node;
-        });
-        return has_copy && claim(aspect::arrival, type(), content());
     }
 
     /// Edits inside a directory may be committed before its move. If another node then removes the old path, the moved
@@ -195,11 +186,15 @@ private:
         const auto of_file = now && !is_directory() ? std::optional(edit_history::key(now->hash)) : std::nullopt;
         if (!has_mode || claim(aspect::mode, command_.mode, of_file)) return {};
         const folder::entry* const old = before_.find(command_.entry);
-        // New ACLs bring their mode along, whose credit an earlier command may have spent.
-        const bool comes_with_acls =
-            (command_.changes.sets & acls_part) != 0 && credits_.modes_at(command_.path, 0).contains(command_.mode);
+        // New ACLs bring their mode along, whose credit an earlier command may have spent. So does the save of a file
+        // that was kept private until then.
+        const bool was_kept_private = command_.what == folder::operation::write && old && (old->mode & 0007) == 0 &&
+                                      (old->mode & ~command_.mode) == 0;
+        const bool comes_along =
+            ((command_.changes.sets & acls_part) != 0 || was_kept_private) &&
+            credits_.modes_at(command_.path, was_kept_private ? first_call() : 0).contains(command_.mode);
         const bool is_founded =
-            (old && old->mode == command_.mode) || comes_with_acls || narrows_first() || keeps_private();
+            (old && old->mode == command_.mode) || comes_along || narrows_first() || keeps_private();
         return is_founded ? "" : "a change of the mode";
     }
     /// A save loses the rights of group and others if its place is no longer as its author saw it. So does the winner of
