@@ -1,6 +1,6 @@
 // Checks that the new small files of one author below one top-level directory appear on each disk in the order of the
 // log, so that a page never shows before the files that it names. A file has no place in that order once it is edited,
-// moved or removed, since a node writes only the newest state.
+// moved or removed, since a node writes only the newest state. Nor has one that waits for its directory's new mode.
 // A scenario asks for this with `set arrive-in-order`. Its nodes must not restart, and only one user may edit each
 // top-level directory. The steps of one batch count as simultaneous, since they are one event of the simulator.
 // Source: docs/internals/decisions/0015-large-contents.md, "What may overtake".
@@ -28,12 +28,15 @@ public:
     void applied(log_index index, const folder::command& command, const folder::tree& after) {
         if (index <= judged_) return;
         judged_ = index;
-        std::erase_if(awaited_,
-                      [&](const new_file& f) { return f.id == command.entry || after.path_of(f.id) != f.path; });
+        std::erase_if(awaited_, [&](const new_file& f) {
+            return f.id == command.entry || after.path_of(f.id) != f.path ||
+                   (command.what == folder::operation::set_attributes && waits_for_mode(f.id, after));
+        });
 
         const auto path = after.path_of(command.entry);
         const bool is_small_file = command.type == folder::entry_type::file && !command.chunked;
         if (command.what != folder::operation::create || !is_small_file || !path) return;
+        if (waits_for_mode(command.entry, after)) return;
         const std::string top(path->contains('/') ? folder::split_first(*path).first : "");
         if (node_ != command.session.node) awaited_.push_back({command.entry, *path, top, command.hash});
     }
@@ -60,6 +63,13 @@ private:
         std::string top;  ///< empty for the files directly in the root
         content_hash hash;
     };
+
+    bool waits_for_mode(entry_id file, const folder::tree& in) const {
+        for (auto* above = in.find(in.find(file)->where.parent); above; above = in.find(above->where.parent))
+            if (const inode_ptr there = disk_.find(root_ + "/" + *in.path_of(above->id)))
+                if ((there->mode & 01777) != above->mode) return true;
+        return false;
+    }
 
     void node_changed(const disk_inode&, event_kind, bool, std::string_view) override { has_changed_ = true; }
 
