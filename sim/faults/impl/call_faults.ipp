@@ -162,7 +162,10 @@ LOCKSTEP_DECL error_code call_faults::draw_fault(machine& m, const pending_call&
     const std::uint64_t odds = fails == t.fails_until.end() ? 0 : detail::fails_one_in(fails->first, call, m.disk());
     // With many failures, a run would never get to its rare steps.
     const std::uint64_t rarity = (is_starting ? start_rarity : 1) * (is_everyday ? everyday_rarity : 1);
-    if (steps_.chooses_early(step_of({step, is_starting}), rarity * odds)) return fail(m, call, fails->first);
+    // Spaced faults also leave the calls alone that handle a failure.
+    const bool may_fail = !spacing_.spaces(m) || m.counts().last_failed_call != world_.now();
+    if (may_fail && steps_.chooses_early(step_of({step, is_starting}), rarity * odds))
+        return fail(m, call, fails->first);
     if (steps_.chooses(step, !is_lookup && world_.now() < t.crashes_until ? crash_one_in : 0)) {
         ++crashes_;
         const crash_kind how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
