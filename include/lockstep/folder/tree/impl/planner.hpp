@@ -327,7 +327,7 @@ private:
         const std::uint32_t mode = wanted.mode ^ wider_for_others(wanted.mode, there.mode);
         // Linux ignores an ACL whose mask is empty, so an account that it shuts out would get the others' rights.
         const bool is_masked = scope_.has_owners() && has_acl(wanted.metadata);
-        return is_masked && (mode & 070) == 0 && (wanted.mode & 070) != 0 ? mode & ~007u : mode;
+        return is_masked && (mode & 070) == 0 && ((wanted.mode | there.mode) & 070) != 0 ? mode & ~007u : mode;
     }
 
     bool has_other_accounts(const local_entry& there, const entry& wanted) const {
