@@ -276,7 +276,7 @@ LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::modes_above(entry_id pa
     return folder::detail::modes_above(users_view{*this}, parent, path);
 }
 
-/// The item's own modes date from its displacement. They serve if its directory has moved, or is forgotten. They also
+/// The item's own modes date from its displacement. They serve if its directory is forgotten. They also
 /// serve for a directory that was opened since, because the writer has opened the file in a closed place.
 LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::last_modes_above(const displaced_item& item) const {
     const entry_id parent = item.expected.where.parent;
@@ -284,7 +284,7 @@ LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::last_modes_above(const 
     const bool fits = item.parent_modes.size() == folder::detail::parents_in(item.path);
     const auto* const removed = removed_directories_.find(parent, at.parent);
     folder::detail::parent_modes modes = fits ? item.parent_modes : folder::detail::parent_modes();
-    if (local_.path_of(parent) == at.parent) modes = modes_above(parent, item.path);
+    if (local_.find(parent)) modes = modes_above(parent, item.path);
     else if (removed) modes = *removed;
     if (!fits || std::ranges::none_of(item.parent_modes, folder::detail::is_closed)) return modes;
     modes.resize(item.parent_modes.size());

@@ -523,8 +523,9 @@ LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t 
     if (command.path.empty()) command.path = local_.path_of(command.where).value_or(command.where.name);
     command.follows_revival =
         command.what == operation::set_attributes && command.type == folder::entry_type::directory;
-    // A displaced file may have outlived its directory, and then brings the modes itself.
-    if (folder::detail::has_place(command.what) && local_.find(command.where.parent))
+    // A displaced file brings the modes itself, since its directory may have gone or been opened.
+    const bool has_modes = !staged.empty() && !command.parent_modes.empty();
+    if (!has_modes && folder::detail::has_place(command.what) && local_.find(command.where.parent))
         command.parent_modes = modes_above(command.where.parent, command.path);
     // The record of a file whose version is gone cannot follow the cluster, so its placement may be outdated too.
     const folder::entry* const gone = gone_.find(command.entry);
