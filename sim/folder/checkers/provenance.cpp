@@ -129,8 +129,7 @@ private:
     /// sends the same bytes as a new file, so the write uses up no credit.
     bool precedes_move() const {
         const folder::entry* const old = before_.find(command_.entry);
-        return command_.what == folder::operation::write && old && old->where.parent != command_.where.parent &&
-               old->placement_version == command_.placement_base;
+        return command_.what == folder::operation::write && old && old->where.parent != command_.where.parent;
     }
 
     /// Edits inside a directory may be committed before its move. If another node then removes the old path, the moved
