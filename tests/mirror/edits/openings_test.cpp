@@ -282,7 +282,6 @@ TEST_CASE("the early part of a directory's mode does not let in a user whom its 
     t.decide();
     CHECK(t.log.at("d").mode == 0700);  // the mask is empty now, and so Linux ignores the ACL
 
-    t.waits();
     t.advances();
     t.tracker.find(edit, t.generation);
     t.decide();

@@ -62,8 +62,9 @@ TEST_CASE("a story fails if a barrier passes before an edit has arrived") {
         machines.push_back(std::make_unique<machine>(w, network, streams, nullptr, id));
         machines.back()->set_program([](node_system&) { return std::shared_ptr<void>(); });
     }
+    const tunables tuned;
     const auto pass_at_once = [](node_id, duration, auto done) { done({true, ""}); };
-    play({w, network, machines, "", pass_at_once, {}, {}, {}},
+    play({w, network, machines, "", pass_at_once, {}, {}, {}, tuned},
          story_from("then edit 1 symlink l t\nthen barrier 1").what.story);
     REQUIRE(w.failed());
     CHECK(w.failed()->checker == "turns");
