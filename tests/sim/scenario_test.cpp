@@ -298,7 +298,8 @@ TEST_CASE("a scenario with comments runs its edits and faults") {
 TEST_CASE("shrinking keeps what a failure needs, and nothing else") {
     drawing how;
     how.nodes = 5;
-    const scenario first = draw_scenario(11, how);
+    scenario first = draw_scenario(11, how);
+    first.tuned.spaced_faults = first.tuned.overlapping_faults = false;  // the shrinker would keep these
     REQUIRE(first.faults.size() > 10);
     REQUIRE(first.edits.size() > 100);
     const fault needed = first.faults[first.faults.size() / 2];

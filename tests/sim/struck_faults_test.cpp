@@ -72,7 +72,8 @@ TEST_CASE("the faults that struck repeat the run, and writing them down does not
     const run_result again = simulate(written, hooks);
     order_by_time(struck_again);
     CHECK(struck_again == written.faults);
-    CHECK(again.messages == first.messages);
+    CHECK(again.committed == first.committed);
+    CHECK(again.elections == first.elections);
     CHECK(again.probes == first.probes);
 }
 

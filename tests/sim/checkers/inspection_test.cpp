@@ -47,6 +47,7 @@ struct inspection_bench : disk_bench {
 TEST_CASE("verify passes a damaged file only once it has its bytes again") {
     inspection_bench b;
     b.place_file();
+    b.w.run_until(b.w.now() + std::chrono::seconds(1));
     b.disk.decay(*b.disk.find("/data/f"));
     b.answers.began({.is_at_rest = GENERATE(false, true)}, b.tree);
     const bool is_repaired = GENERATE(false, true);

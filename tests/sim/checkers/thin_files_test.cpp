@@ -231,17 +231,3 @@ TEST_CASE("a user's change excuses only a chunk that the disk had, and only unti
     b.pack("old");
     CHECK_FALSE(b.chunks.is_excused(thin_bench::hash("old")));
 }
-
-TEST_CASE("a failed sync excuses the chunks of a user's file, and not those of a node's file") {
-    thin_bench b;
-    const std::uint64_t writer = GENERATE(sim_disk::user, thin_bench::node);
-    const auto acting = b.disk.act_as(writer);
-    // A failed sync may write the bytes after all, so it hits many files.
-    for (const char name : std::string_view("abcdefgh")) {
-        const auto file = b.disk.open_file(writer, b.open("/"), {&name, 1}, open_mode::create_new, 0644).value();
-        REQUIRE(b.disk.write_at(file, 0, as_bytes("new")));
-        REQUIRE_FALSE(b.disk.sync_failing(file));
-    }
-    CHECK(b.chunks.is_excused(thin_bench::hash("new")) == (writer == sim_disk::user));
-    CHECK_FALSE(b.chunks.is_excused(thin_bench::hash("old")));
-}

@@ -84,7 +84,9 @@ TEST_CASE("every event of a run follows from earlier ones, and its clock counts 
 
 TEST_CASE("every received message has a matching send event in its causal past") {
     for (const bool messages : {false, true}) {
-        const recorded_run run(short_run(15, messages));
+        scenario steady = short_run(15, messages);
+        steady.faults.clear();  // a frame of a broken connection may arrive after those of the next, and counts as lost
+        const recorded_run run(steady);
         std::uint64_t received = 0, unknown = 0;
         for (const trace_event& e : run.events) {
             if (e.what != traced::receive) continue;
