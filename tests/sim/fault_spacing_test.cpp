@@ -23,7 +23,7 @@ namespace {
 struct barrier_counting_node : sim::test::three_machines {
     barrier_counting_node(std::uint64_t seed, const std::string& lines, bool is_spaced) : three_machines(seed) {
         const parsed_scenario read = parse_scenario("scenario 1\n" + lines);
-        REQUIRE(read.wrong == "");
+        REQUIRE(read.wrong.empty());
         fault_plan plan(w, cables, network, nullptr, {&box}, read.what.faults);
         probe_counter probes;
         cued_faults cues(w, read.what.faults, plan, probes);

@@ -45,7 +45,6 @@ TEST_CASE("some log writers keep their file open until it loses its name") {
         CHECK(b.history.find(as_bytes(b.state())) != nullptr);
         if (!b.writer.has_it_open()) continue;
         ++open;
-        const std::string last = b.state();
         auto data = b.here.open_directory(sim_disk::user, "/data").value();
         REQUIRE(b.here.rename(data, "log-1", data, "log-2", rename_mode::replace));
         b.w.run_until(b.w.now() + 5s);

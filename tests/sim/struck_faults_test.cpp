@@ -23,7 +23,7 @@ namespace {
 scenario scenario_of_text(const std::string& text) {
     const parsed_scenario read = parse_scenario(text);
     INFO(text);
-    REQUIRE(read.wrong == "");
+    REQUIRE(read.wrong.empty());
     return read.what;
 }
 
@@ -119,7 +119,7 @@ TEST_CASE("removing a node removes the single hits that name it, and renumbers t
         "scenario 1\nat 1s fail-call 1 call 1 write users with EIO\nat 2s break-link 2 > 1 delivery 1 of 8 in-frame\n"
         "at 3s reset 1 | 3\nat 4s when 3 meets start lose-events 3\n");
     const auto fails = [](const scenario& t) {
-        CHECK(parse_scenario(to_text(t)).wrong == "");
+        CHECK(parse_scenario(to_text(t)).wrong.empty());
         return t.nodes >= 2 && std::ranges::contains(t.faults, fault_kind::lose_events, &fault::kind);
     };
     CHECK(to_text(shrinker(s, fails, 100).run()).ends_with("at 4s when 2 meets start lose-events 2\n"));

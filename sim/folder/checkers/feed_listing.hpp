@@ -75,7 +75,7 @@ public:
 
 private:
     struct item {
-        folder::entry_type type{};
+        folder::entry_type type = folder::entry_type::file;
         std::uint64_t size = 0;
         content_hash hash{};
         std::uint32_t mode = 0;
