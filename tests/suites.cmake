@@ -3,7 +3,7 @@
 #
 # Each test is in one of three tiers:
 #   everyday    tests/run.sh runs them
-#   long        every run of .ci/run adds them
+#   long        each run of .ci/run adds one half of them
 #   thorough    slow tests that seldom fail: .ci/run --full adds them
 # Some tests also run with sanitizers, which take turns in .ci/run:
 #   address     with the address and undefined-behaviour sanitizers
