@@ -94,6 +94,9 @@ struct disk_inode {
         if (!unsynced.empty()) return {};
         return durable ? byte_view(*durable) : byte_view(content);
     }
+    bool has_synced_content() const noexcept {
+        return (unsynced.empty() && !durable) || equal(synced_bytes(), content);
+    }
 
     std::shared_ptr<volume> pool;  ///< the file system that contains this inode
     std::uint64_t serial;          ///< never reused, unlike `number`

@@ -30,7 +30,7 @@ private:
         const std::string path = path_on(disk_, directory).value_or("") + "/" + std::string(name);
         if (!folder::is_within(path, root_) || path.contains("/.lockstep/") || written_.erase(file.serial) == 0) return;
         world_.judged(checker_id::durable_arrivals);
-        if (!std::ranges::equal(file.synced_bytes(), file.content))
+        if (!file.has_synced_content())
             wrong("shows " + path + " before its bytes are durable");
     }
 

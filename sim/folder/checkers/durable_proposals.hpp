@@ -111,9 +111,7 @@ private:
 
     /// The sync of one directory may take the changes of others with it.
     void synced(const disk_inode& inode) override {
-        const bool has_dropped_bytes =
-            !inode.is_directory() && !std::ranges::equal(inode.synced_bytes(), inode.content);
-        if (!has_dropped_bytes) contents_.synced(inode.serial);
+        if (inode.has_synced_content()) contents_.synced(inode.serial);
         modes_.synced(inode.serial);
         modes_.add_durable(inode.mode & 01777);
         if (!inode.is_directory()) return;
