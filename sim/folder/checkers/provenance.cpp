@@ -185,16 +185,19 @@ private:
         const auto of_file = now && !is_directory() ? std::optional(edit_history::key(now->hash)) : std::nullopt;
         if (!has_mode || claim(aspect::mode, command_.mode, of_file)) return {};
         const folder::entry* const old = before_.find(command_.entry);
-        // New ACLs bring their mode along, whose credit an earlier command may have spent. So does the save of a file
-        // that was kept private until then.
-        const bool was_kept_private = command_.what == folder::operation::write && old && (old->mode & 0007) == 0 &&
-                                      (old->mode & ~command_.mode) == 0;
+        // New ACLs bring their mode along, whose credit an earlier command may have spent.
         const bool comes_along =
-            ((command_.changes.sets & acls_part) != 0 || was_kept_private) &&
-            credits_.modes_at(command_.path, was_kept_private ? first_call() : 0).contains(command_.mode);
+            (command_.changes.sets & acls_part) != 0 && credits_.modes_at(command_.path, 0).contains(command_.mode);
         const bool is_founded =
-            (old && old->mode == command_.mode) || comes_along || narrows_first() || keeps_private();
+            (old && old->mode == command_.mode) || comes_along || narrows_first() || keeps_private() || ends_privacy();
         return is_founded ? "" : "a change of the mode";
+    }
+    /// A save brings back the mode of a file that was kept private until then.
+    bool ends_privacy() const {
+        const folder::entry* const old = before_.find(command_.entry);
+        return command_.what == folder::operation::write && old && (old->mode & 0007) == 0 &&
+               (old->mode & ~command_.mode) == 0 &&
+               credits_.modes_at(command_.path, first_call()).contains(command_.mode);
     }
     /// A save loses the rights of group and others if its place is no longer as its author saw it. So does the winner of
     /// a conflict in a closed directory, at the command of the loser.
@@ -236,7 +239,11 @@ private:
         // A name that is sent late leaves the rights as they are.
         const folder::entry* const old = before_.find(command_.entry);
         if (!old || piece.key_in(committed_rights(0, *old->metadata)) == value) return true;
-        if (credits_.stores(piece.part)) return claim(aspect_of(piece), value);
+        // A mode is also the mask of the ACL.
+        if (credits_.stores(piece.part))
+            return claim(aspect_of(piece), value) ||
+                   (ends_privacy() &&
+                    piece.key_in(committed_rights(0, *folder::edited(old->metadata, command_.mode))) == value);
         return !is_named && command_.what == folder::operation::write &&
                credits_.find(command_.path, aspect::arrival, type());
     }
@@ -382,8 +389,9 @@ std::string provenance::unfounded_change(watched_node& author, const folder::com
     using enum folder::operation;
     const node_id id = command.session.node;
     const bool has_stand_ins = meets_stand_ins(command);
-    // A merged mode is not that of the disk, and could pass for the unsynced mode of another file.
-    if (!has_stand_ins || command.what != set_attributes) author.syncs.check(judged_, command);
+    // A mode that is merged, or narrowed for a first step, could pass for the unsynced mode of another file.
+    const bool has_mode_of_disk = !has_stand_ins && author.credits.modes_at(command.path, 0).contains(command.mode);
+    if (has_mode_of_disk || command.what != set_attributes) author.syncs.check(judged_, command);
     if (command.what == remove && destroyed_.erase(command.path) != 0) return {};
 
     const bool is_own_copy = author.copies.contains(command.entry) || has_mark_of(id, command.path);
