@@ -488,10 +488,18 @@ private:
     bool is_meant_to_stop(machine& m, const std::string& why) override {
         // Excuse: "A file without a spare copy is overwritten on every node at once."
         const bool lacks_content = why.contains(error_code(errc::no_content).message());
-        if (!lacks_content || !contents_.proposes_destroyed(m.id(), liveness_->data_nodes()))
+        if (!lacks_content || !contents_.proposes_destroyed(m.id(), data_nodes_in_reach_of(m.id())))
             return admin_.is_told_of_removal(m.id(), why);
         begin_anew(m);
         return true;
+    }
+
+    /// Includes `self`, even while it is left out.
+    std::vector<node_id> data_nodes_in_reach_of(node_id self) const {
+        std::vector<node_id> nodes{self};
+        for (const node_id id : liveness_->data_nodes())
+            if (id != self && running(id) && links_.open(self, id) && links_.open(id, self)) nodes.push_back(id);
+        return nodes;
     }
 
     /// Retries the start of a node that refused to start because its root directory was missing.

@@ -96,16 +96,14 @@ public:
         return why_disks_differ();
     }
 
-    /// A destroyed content holds up all edits only while its entry is undecided, and those of its author before that.
+    /// A destroyed content holds up all edits only while its entry is undecided.
     // Excuse: "A file without a spare copy is overwritten on every node at once."
     bool needs_left_out() {
         const std::vector<node_id> nodes = data_nodes();
         if (of_.contents.wait_for_destroyed_entry(nodes)) return true;
-        std::vector<node_id> authors = nodes;
-        std::erase_if(authors, [&](node_id id) { return of_.contents.proposes_destroyed(id, nodes); });
-        if (authors == nodes && of_.contents.destroyed_versions(nodes).empty()) return false;
+        if (of_.contents.destroyed_versions(nodes).empty()) return false;
         for (const node_id id : nodes)
-            for (const node_id author : authors)
+            for (const node_id author : nodes)
                 if (!disk_of(id).find(std::string(run_type::root_path) + "/" + last_file_of(author))) return false;
         return true;
     }

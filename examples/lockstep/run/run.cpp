@@ -106,8 +106,11 @@ public:
         node_->stop();
         return code_;
     }
-    /// Whether the node has stopped only to take a new disk id.
-    bool starts_again() const { return node_->failure() == lockstep::errc::rolled_back && !is_stopping_; }
+    /// Whether the node has stopped only to take a new disk id, or to give up an edit whose content is gone.
+    bool starts_again() const {
+        const lockstep::error_code why = node_->failure();
+        return (why == lockstep::errc::rolled_back || why == lockstep::errc::no_content) && !is_stopping_;
+    }
 
 private:
     using level = lockstep::report::level;

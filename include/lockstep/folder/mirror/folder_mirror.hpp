@@ -388,7 +388,7 @@ private:
         if (doubtful_.next_due() <= context_.now()) {
             if (auto why = doubtful_.failure()) {
                 stop();
-                return context_.node.fatal(std::move(*why));
+                return context_.node.needs_new_session(std::move(*why));
             }
         }
         rights_.follow();
@@ -671,7 +671,7 @@ private:
     sync::untrack_queue untracks_{committed_, tracker_};
     log_index whole_at_;
     detail::rights_keeper<context_type> rights_{context_};
-    doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node.thin};
+    doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_, context_.node};
     large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, large_reader_};
     folder_reader<context_type> reader_{context_, large_reader_, ignore_, [this] { turn(); }};

@@ -252,6 +252,7 @@ public:
     }
 
     /// The error that has stopped the node, if any. The observer has received the reason.
+    /// After `rolled_back` or `no_content`, make a new node with the same options, and start it.
     error_code failure() const noexcept { return member_.life().failure(); }
 
     // For tests and the simulator's invariant checks.
@@ -378,6 +379,9 @@ private:
         };
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.fatal = [this](std::string why) { member_.life().fail(std::move(why)); };
+        callbacks.needs_new_session = [this](std::string why) {
+            member_.life().fail(std::move(why), errc::no_content);
+        };
         callbacks.progress = [this] { member_.turn_soon(); };
         callbacks.thin = &tree_.spares();
         if (!tree_.part().is_whole()) callbacks.whole_tree = &committed();

@@ -24,6 +24,8 @@ struct folder_mirror_callbacks {
         read_content;
     unique_function<void(report)> observe;
     unique_function<void(std::string)> fatal;
+    /// Like `fatal`, for a cause that the next start removes. Only folder_mirror::content_damaged() can lead to it.
+    unique_function<void(std::string)> needs_new_session;
     unique_function<void()> progress;  ///< something happened that a barrier may wait for
     /// Optional. Stores the ignore rules that count, for folder_mirror::start() in the next run. It must be durable
     /// before a batch of writes that begins later.
