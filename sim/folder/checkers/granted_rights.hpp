@@ -126,7 +126,7 @@ private:
     private:
         using version = versions::version;
 
-        /// What is known of an inode that users have seen.
+        /// The names and rights that an inode has had in the replicated directory.
         struct past {
             std::set<std::string> names;
             std::string path;
