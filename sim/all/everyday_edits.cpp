@@ -1,5 +1,6 @@
 #include <sim/all/everyday_edits.hpp>
 
+#include <sim/all/quiet_draft.hpp>
 #include <sim/faults/fault_mix.hpp>
 #include <sim/folder/checkers/prompt_arrival.hpp>
 
@@ -14,12 +15,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class everyday_run {
+class everyday_run : quiet_draft {
 public:
-    everyday_run(std::uint64_t seed, duration limit) : random_(world(seed).fork("everyday edits")) {
-        s_.seed = seed;
+    everyday_run(std::uint64_t seed, duration limit) : quiet_draft(seed, "everyday edits") {
         s_.faulty = 16s;
-        make_quiet(s_.tuned);
         s_.tuned.arrive_within = limit;
         s_.tuned.close_time_max = draw(random_, 1ms, 20ms);
         s_.tuned.user.step_max = 100us;
@@ -80,12 +79,8 @@ private:
         duration edited_at{};
     };
 
-    node_id any_node() { return node_id(random_.between(1, s_.nodes)); }
     std::uint64_t any_size() { return random_.between(20, inline_max * 3 / 2); }
     std::string new_path() { return "notes/" + std::to_string(s_.edits.size()); }
-    void add(duration at, node_id node, edit_order what) {
-        s_.edits.push_back({at, node, s_.edits.size() + 1, 0, std::move(what)});
-    }
 
     /// Returns the time by which the user has stopped pausing with the file open.
     duration create_file(duration at) {
@@ -119,8 +114,6 @@ private:
         add(at, node, std::move(order));
     }
 
-    random_generator random_;
-    scenario s_;
     node_id busy_ = no_node;  ///< the node of the burst
     std::deque<note> files_;  ///< in the order of their last edits
 };

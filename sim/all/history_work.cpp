@@ -1,5 +1,6 @@
 #include <sim/all/history_work.hpp>
 
+#include <sim/all/quiet_draft.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/fault_mix.hpp>
@@ -16,12 +17,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class history_run {
+class history_run : quiet_draft {
 public:
-    explicit history_run(std::uint64_t seed) : random_(world(seed).fork("history work")) {
-        s_.seed = seed;
+    explicit history_run(std::uint64_t seed) : quiet_draft(seed, "history work") {
         s_.faulty = 30s;
-        make_quiet(s_.tuned);
         s_.tuned.policies.log.segment_size = 32 << 10;
         s_.tuned.erases = true;
         s_.tuned.spaced_faults = true;  // with overlapping faults, no node owes its history
@@ -113,13 +112,12 @@ public:
             if (random_.one_in(12)) order.verb = random_.one_in(2) ? remove : move;
             else order.number = random_.between(2000, 8000);
             if (order.verb == move) order.to = any_path();
-            s_.edits.push_back({at, any_node(), s_.edits.size() + 1, 0, std::move(order)});
+            add(at, any_node(), std::move(order));
         }
         return std::move(s_);
     }
 
 private:
-    node_id any_node() { return node_id(random_.between(1, s_.nodes)); }
     void keep_no_spares() {
         draw_budgets(world(s_.seed), s_.nodes, s_.tuned);
         s_.tuned.no_spares = 123;
@@ -139,8 +137,6 @@ private:
         f.how = random_.one_in(2) ? crash_kind::power : crash_kind::process;
     }
 
-    random_generator random_;
-    scenario s_;
     std::string directory_;
     std::optional<duration> edits_end_;
 };

@@ -1,5 +1,6 @@
 #include <sim/all/narrow_windows.hpp>
 
+#include <sim/all/quiet_draft.hpp>
 #include <sim/faults/call_faults.hpp>
 #include <sim/faults/draw_budgets.hpp>
 #include <sim/faults/fault_mix.hpp>
@@ -15,12 +16,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class narrow_run {
+class narrow_run : quiet_draft {
 public:
-    explicit narrow_run(std::uint64_t seed) : world_(seed), random_(world_.fork("narrow window")) {
-        s_.seed = seed;
-        make_quiet(s_.tuned);
-    }
+    explicit narrow_run(std::uint64_t seed) : quiet_draft(seed, "narrow window") {}
 
     /// One user appends to a file, and others keep its old versions open.
     void followed_log() {
@@ -56,7 +54,7 @@ public:
     /// Users' files stand in for second copies, and their syncs fail.
     void failed_stand_ins() {
         keep_files_once();
-        s_.edits = draw_large_edits(world_, s_.nodes, s_.tuned, s_.faulty);
+        s_.edits = draw_large_edits(world(s_.seed), s_.nodes, s_.tuned, s_.faulty);
         fail(failing_calls::users_syncs);
     }
 
@@ -81,26 +79,18 @@ public:
     scenario take() && { return std::move(s_); }
 
 private:
-    node_id any_node() { return node_id(random_.between(1, s_.nodes)); }
     node_id other_than(node_id id) { return node_id((id.value + random_.below(s_.nodes - 1)) % s_.nodes + 1); }
-    void add(duration at, node_id node, edit_order what) {
-        s_.edits.push_back({at, node, s_.edits.size() + 1, 0, std::move(what)});
-    }
     void run_groups(duration faulty) {
         s_ = draw_scenario(s_.seed, {.workload = workload_kind::groups, .faulty = faulty, .faults = false});
     }
     void keep_files_once() {
-        draw_budgets(world_, s_.nodes, s_.tuned);
+        draw_budgets(world(s_.seed), s_.nodes, s_.tuned);
         s_.tuned.node.pack_bytes = 4 << 10;
         s_.tuned.node.collect_after_bytes = 1 << 10;
     }
     void fail(failing_calls which) {
         add_fault(s_, 2s, fault_kind::fail_calls, no_node, s_.faulty - 2s).by = static_cast<std::int64_t>(which);
     }
-
-    world world_;
-    random_generator random_;
-    scenario s_;
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include <sim/all/offline_saves.hpp>
 
+#include <sim/all/quiet_draft.hpp>
 #include <sim/faults/fault_mix.hpp>
 
 #include <array>
@@ -13,12 +14,10 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Each round has new files. A file's twin keeps its first version, as git's objects would.
-class laptop_run {
+class laptop_run : quiet_draft {
 public:
-    explicit laptop_run(std::uint64_t seed) : random_(world(seed).fork("offline saves")) {
-        s_.seed = seed;
+    explicit laptop_run(std::uint64_t seed) : quiet_draft(seed, "offline saves") {
         s_.faulty = rounds * round_time + 2s;
-        make_quiet(s_.tuned);
         s_.tuned.single_copies = true;
         s_.tuned.node.inline_max = 4096;
     }
@@ -33,13 +32,10 @@ private:
     static constexpr int rounds = 3, files = 4;
     static constexpr duration round_time = 10s, away_for = 5s;
 
-    void add(duration at, node_id node, edit_order what) {
-        s_.edits.push_back({at, node, s_.edits.size() + 1, 0, std::move(what)});
-    }
     std::uint64_t any_size() { return random_.one_in(4) ? 2 * s_.tuned.node.inline_max : random_.between(30, 200); }
 
     void add_round(duration at) {
-        const node_id laptop(random_.between(1, s_.nodes)), desktop(laptop.value % s_.nodes + 1);
+        const node_id laptop = any_node(), desktop = next_node(laptop);
         add_fault(s_, at + 1s, fault_kind::cut, laptop, away_for);
         for (int file = 0; file < files; ++file) {
             const std::string path = "text" + std::to_string(s_.edits.size());
@@ -77,9 +73,6 @@ private:
         }
         if (random_.one_in(3)) add(next(), laptop, {random_.one_in(3) ? move : copy, path + "-twin", path});
     }
-
-    random_generator random_;
-    scenario s_;
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include <sim/all/offline_work.hpp>
 
+#include <sim/all/quiet_draft.hpp>
 #include <sim/faults/fault_mix.hpp>
 
 #include <array>
@@ -15,12 +16,10 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Each round has a new project of a few names, so the edits of its two users meet.
-class offline_run {
+class offline_run : quiet_draft {
 public:
-    explicit offline_run(std::uint64_t seed) : random_(world(seed).fork("offline work")) {
-        s_.seed = seed;
+    explicit offline_run(std::uint64_t seed) : quiet_draft(seed, "offline work") {
         s_.faulty = rounds * round_time + 2s;
-        make_quiet(s_.tuned);
         s_.tuned.runtime.call_time = 200us;
         s_.tuned.node.inline_max = 4096;
         if (random_.one_in(2)) s_.tuned.node.settle = 5ms;
@@ -62,9 +61,6 @@ private:
                                           job{{move, "docs/notes", "c/notes"}}});
     }
 
-    void add(duration at, node_id node, edit_order what) {
-        s_.edits.push_back({at, node, s_.edits.size() + 1, 0, std::move(what)});
-    }
     void add_job(duration at, node_id node, job edits) {
         for (edit_order& what : edits) {
             what.path = project_ + "/" + what.path;
@@ -86,8 +82,8 @@ private:
     }
 
     void add_round(duration at) {
-        const node_id away = refilled_.value_or(node_id(random_.between(1, s_.nodes)));
-        const node_id other(away.value % s_.nodes + 1);
+        const node_id away = refilled_.value_or(any_node());
+        const node_id other = next_node(away);
         add(at, other, {edit_verb::mkdir, project_, {}});
         add_job(at, other, layout());
         if (random_.one_in(4)) add_kill_at_return(at + 1s, away, other);
@@ -125,8 +121,6 @@ private:
         add_job(at + 4s, other, {{remove_tree, "x", {}}});
     }
 
-    random_generator random_;
-    scenario s_;
     std::string project_;
     std::optional<node_id> refilled_;
 };

@@ -1,5 +1,6 @@
 #include <sim/all/stand_in_edits.hpp>
 
+#include <sim/all/quiet_draft.hpp>
 #include <sim/faults/fault_mix.hpp>
 
 #include <array>
@@ -14,13 +15,11 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Each share is a directory with a file. It gets one edit in each round.
-class lacking_server_run {
+class lacking_server_run : quiet_draft {
 public:
-    explicit lacking_server_run(std::uint64_t seed) : random_(world(seed).fork("stand-in edits")) {
-        s_.seed = seed;
+    explicit lacking_server_run(std::uint64_t seed) : quiet_draft(seed, "stand-in edits") {
         s_.faulty = first_edits + (rounds + 1) * round_time;
-        make_quiet(s_.tuned);
-        lacking_ = node_id(random_.between(1, s_.nodes));
+        lacking_ = any_node();
         server_tunables& servers = s_.tuned.servers;
         servers.owners = 123;
         servers.late_accounts = lacking_.value;
@@ -43,10 +42,6 @@ public:
 private:
     static constexpr int shares = 32, rounds = 5;
     static constexpr duration first_edits = 3s, round_time = 8s;
-
-    void add(duration at, node_id node, edit_order what) {
-        s_.edits.push_back({at, node, s_.edits.size() + 1, 0, std::move(what)});
-    }
 
     /// Only other machines can name `cy`.
     std::string any_account(node_id node) {
@@ -73,7 +68,7 @@ private:
 
     void add_share(const std::string& share) {
         using enum edit_verb;
-        const node_id other(lacking_.value % s_.nodes + 1);
+        const node_id other = next_node(lacking_);
         std::string file = share + "/file";
         add(first_edits, other, {mkdir, share, {}});
         const bool inherits = random_.one_in(2);
@@ -99,8 +94,6 @@ private:
         }
     }
 
-    random_generator random_;
-    scenario s_;
     node_id lacking_;
 };
 
