@@ -28,6 +28,7 @@
 #include <sim/folder/checkers/trees_equal.hpp>
 #include <sim/folder/checkers/whole_releases.hpp>
 #include <sim/folder/checkers/write_order.hpp>
+#include <sim/folder/excused_modes.hpp>
 #include <sim/folder/files_trace.hpp>
 #include <sim/folder/folder_liveness.hpp>
 #include <sim/folder/folder_program.hpp>
@@ -361,14 +362,12 @@ private:
                     !has_workload_ended_ && lists(what_.tuned.servers.late_accounts, m->id());
         });
     }
-    void judge_stand_ins(log_index index, const folder::command& command, const folder::tree& tree) {
-        stand_ins_.applied(index, command, tree);
+    bool may_send_other_modes(node_id author) const {
         // Excuse: "A server that lacks an account merges its user's change of rights with the committed ones"
         const server_tunables& servers = what_.tuned.servers;
-        const node_id author = command.session.node;
         const bool may_merge = lists(servers.late_accounts, author) || lists(servers.slow_lookups, author);
-        if (servers.has_stand_ins() && may_merge && command.type == folder::entry_type::directory)
-            history_.gave_mode(command.mode);
+        // Excuse: "The old files count as edits."
+        return (servers.has_stand_ins() && may_merge) || may_have_old_files(author);
     }
 
     void begin_workload() override {
@@ -567,7 +566,8 @@ private:
     void command_applied(node_id on, log_index index, const folder::command& command, const folder::tree& tree) {
         takers_.applied(command);
         restored_.applied(command);
-        judge_stand_ins(index, command, tree);
+        stand_ins_.applied(index, command, tree);
+        modes_.applied(index, command, tree, may_send_other_modes(command.session.node));
         provenance_.applied(index, command, tree);
         rights_.applied(on, index, tree);
         secrets_.applied(index, command, tree);
@@ -577,10 +577,7 @@ private:
         for (whole_releases& releases : releases_) releases.applied(command, tree);
         if (what_.tuned.single_copies) conflicts_.applied(index, command, tree);
         // Excuse: "The old files count as edits."
-        if (may_have_old_files(command.session.node)) {
-            locks_.edited_without_lock(index, command, history_);
-            if (command.type == folder::entry_type::directory) history_.gave_mode(command.mode);
-        }
+        if (may_have_old_files(command.session.node)) locks_.edited_without_lock(index, command, history_);
         if (command.content.empty() || command.type != folder::entry_type::file)
             return;  // a symlink's target may equal a file's content
         // The cluster must keep a content that the tree has accepted.
@@ -656,6 +653,7 @@ private:
     }
 
     edit_history history_;
+    excused_modes modes_{history_};
     state_losses losses_;
     std::map<node_id, time_point> caught_up_at_;  ///< the request of the last whole barrier that passed on each node
     provenance provenance_{w_, root_path, what_.tuned};

@@ -16,7 +16,7 @@ inline void check_users_modes(world& w, const disk_inode& top, const edit_histor
     for_each_visible(top, "/", [&](const std::string& path, const disk_inode& inode) {
         if (!inode.is_directory()) return;
         w.judged(checker_id::users_modes);
-        if (history.is_users_mode(inode.mode)) return;
+        if (history.is_users_mode(inode.mode) || history.is_excused_mode(path, inode.mode)) return;
         std::ostringstream text;
         text << "no user gave " << path << " its mode " << std::oct << inode.mode;
         w.fail(exit_class::correctness, text.str(), "a mode that no user gave");

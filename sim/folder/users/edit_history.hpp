@@ -146,6 +146,12 @@ public:
         }
     }
 
+    /// The directory at this path, which begins with a slash, may have this mode although no user gave it.
+    void excuse_mode(const std::string& path, std::uint32_t mode) { excused_modes_.emplace(path, mode & 01777); }
+    bool is_excused_mode(const std::string& path, std::uint32_t mode) const {
+        return excused_modes_.contains({path, mode & 01777});
+    }
+
     const std::map<std::uint64_t, closed_content>& contents() const noexcept { return contents_; }
     const closed_content* find(byte_view content) const {
         const auto found = contents_.find(key(content));
@@ -161,6 +167,7 @@ private:
     std::map<node_id, std::set<std::uint64_t>> replaced_links_;
     std::map<node_id, std::set<std::uint64_t>> ever_moved_;
     std::map<entry_id, std::uint64_t> content_of_;
+    std::set<std::pair<std::string, std::uint32_t>> excused_modes_;
     std::vector<decay> decays_;
     std::set<std::uint64_t> given_up_;
     std::map<std::uint64_t, byte_buffer> stood_;

@@ -413,7 +413,11 @@ TEST_CASE("each directory must end with a mode that a user gave") {
     b.disk.find("/data/d/e")->mode = 0500;
     history.gave_mode(0500);
     CHECK(verdict().empty());
+    b.disk.find("/data/d/e")->mode = 0710;
+    history.excuse_mode("/d/e", 0710);
+    CHECK(verdict().empty());
     b.disk.find("/data/d/e")->mode = 0700;
+    history.excuse_mode("/d", 0700);
     CHECK(verdict() == "no user gave /d/e its mode 700");
     CHECK(b.failed_checker() == "users_modes");
 }
