@@ -160,6 +160,7 @@ public:
         for (write_order& order : orders_) add_checker(order);
         for (whole_releases& releases : releases_) add_checker(releases);
         if (what.tuned.single_copies && !what.tuned.overlapping_faults) add_checker(conflicts_);
+        contents_.is_name_taken = [this] { return is_name_taken(); };
         add_onlooker(contents_);
         secrets_.may_lack_own_edits = [this](node_id id) {
             return may_have_old_files(id) ||
@@ -273,8 +274,7 @@ private:
             if (r.ok && told_of_edits(id, asked.at)) barrier_passed(*machines()[id.value - 1], asked);
             if (!r.ok) promises_.failed(id, asked, r);
             // Excuse: "A disk that ignores case keeps only one of two names that differ only in case."
-            const bool may_collide = what_.tuned.disks_without_case != 0 && asked.path.empty();
-            done(r.ok || (may_collide && r.why == barrier_failure::unwritable));
+            done(r.ok || (asked.path.empty() && r.why == barrier_failure::unwritable && is_name_taken()));
         };
         p->node.barrier(timeout, std::move(ended), barrier_scope::reachable_nodes, {path});
     }
@@ -311,6 +311,13 @@ private:
         std::vector<const sim_disk*> disks;
         for (const auto& m : machines()) disks.push_back(&m->disk());
         return disks;
+    }
+    /// Whether a node whose disk ignores case cannot write a path now.
+    bool is_name_taken() const {
+        return std::ranges::any_of(machines(), [this](const auto& m) {
+            node_type* const node = m->id().value <= what_.tuned.disks_without_case ? node_of(*m) : nullptr;
+            return node && node->status().unwritable.count != 0;
+        });
     }
     static bool has_stand_ins(const skipped_path& p) { return p.why.starts_with(sync::stand_in_reason); }
     /// Whether a barrier must cover every file closed on this node. It promises nothing in a run whose kernel loses

@@ -38,6 +38,9 @@ public:
           on_majority_([this] { return views(); }, founders_of(what), needed_),
           authors_(contents_, founders_of(what), std::bind_front(&stored_contents::keeper_since, this)) {}
 
+    /// Tells whether a disk that ignores case lacks a committed name now.
+    std::function<bool()> is_name_taken = [] { return false; };
+
     void watch(machine& m) {
         const node_id id = m.id();
         watched& w = machines_[id];
@@ -133,7 +136,7 @@ public:
     std::string wrong_spares() {
         // A node that lacks a name may lack its file, so the others keep more spares.
         // Excuse: "A disk that ignores case keeps only one of two names that differ only in case"
-        if (!has_budgets(tuned_) || tuned_.disks_without_case != 0) return {};
+        if (!has_budgets(tuned_) || is_name_taken()) return {};
         const raft::configuration& c = members_.committed();
         if (std::ranges::any_of(c.voters, [this](const auto& voter) { return !members_.is_present(voter.first); }))
             return {};
