@@ -136,6 +136,7 @@ public:
             roots_missed_ += p && p->node.sync() && p->node.sync()->root_missing();
         };
         faults_->disks().set_wiped([this](machine& m) {
+            losses_.at(m.id()).wiped();
             admin_.wiped(m.id());
             if (!takes(what_.tuned, m.id())) secrets_.merges(m.id());
         });

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <limits>
 #include <map>
+#include <memory>
 #include <set>
 #include <utility>
 #include <vector>
@@ -25,7 +26,8 @@ public:
 
     /// These bytes are damaged, or were misread once.
     void hit(const kept_place& bytes) {
-        is_hit_ = true;
+        damage_ = std::max(damage_, bytes.kind == kept_kind::chunks ? damage::lasting : damage::fresh);
+        hit_files_.emplace_back(bytes.file);
         if (bytes.kind == kept_kind::journal) lose_records();
         if (bytes.kind != kept_kind::chunks) return;
         if (bytes.name.starts_with("contents/")) {
@@ -39,7 +41,10 @@ public:
     void replaced(log_index last) {
         lose_entries(last);
         lose_records();
+        if (!hit_files_.empty()) damage_ = damage::lasting;  // a backup may have copied the damage
     }
+    /// Call after replaced() if the new state is empty.
+    void wiped() noexcept { damage_ = damage::none; }
     /// The log loses its last write, which ends at `last`, and with it the small contents in there.
     void lose_entries(log_index last) { replaced_at_ = std::max(replaced_at_, last); }
     /// The records of the node's files are missing, or describe other files.
@@ -50,6 +55,7 @@ public:
     }
     void started() {
         if (records_ == records::lost) records_ = records::being_rebuilt;
+        if (damage_ == damage::fresh) damage_ = damage::before_start;
     }
     /// The running process has durably recorded its files.
     void recovered() {
@@ -58,6 +64,7 @@ public:
     /// A barrier has shown that the node has dealt with all its files.
     void caught_up(time_point now, const sim_disk& disk) {
         if (std::exchange(power_losses_, disk.power_losses()) != disk.power_losses()) boot_known_from_ = now;
+        if (damage_ == damage::before_start && std::ranges::all_of(hit_files_, is_mended)) damage_ = damage::none;
         if (records_ != records::whole) return;
         old_files_until_ = std::min(old_files_until_, now);
         last_old_inode_ = std::min(last_old_inode_, disk.last_serial());
@@ -65,7 +72,9 @@ public:
 
     // --- excuses ---
 
-    bool is_hit() const noexcept { return is_hit_; }
+    /// Whether the node may still find damage in its state. That ends with a wipe, or once the damaged bytes are gone and
+    /// a later process has caught up. Damaged chunks need the wipe, since a node may miss one at any later time.
+    bool is_hit() const noexcept { return damage_ != damage::none; }
     bool lacks_records() const noexcept { return records_ != records::whole; }
     /// Whether the node could take an old version, or rights that it had lent itself, for an edit at that time.
     bool may_have_old_files(time_point at) const noexcept { return at < old_files_until_; }
@@ -82,7 +91,13 @@ public:
 
 private:
     enum class records : std::uint8_t { whole, lost, being_rebuilt };
+    enum class damage : std::uint8_t { none, before_start, fresh, lasting };  ///< the later ones last longer
     using byte_range = std::pair<std::uint64_t, std::uint64_t>;
+
+    static bool is_mended(const std::weak_ptr<disk_inode>& hit_file) {
+        const inode_ptr file = hit_file.lock();
+        return !file || (file->altered.empty() && file->unreadable.empty() && file->unsynced.empty());
+    }
 
     /// A misdirected write is known before its records, and a damaged header costs later records too.
     void inode_changed(const disk_inode& file, inode_change) override {
@@ -115,7 +130,8 @@ private:
     std::uint64_t power_losses_ = 0;  ///< before the last barrier
     time_point boot_known_from_{};    ///< the first barrier after them
     std::uint64_t last_old_inode_ = 0;
-    bool is_hit_ = false;
+    damage damage_ = damage::none;
+    std::vector<std::weak_ptr<disk_inode>> hit_files_;
 };
 
 using state_losses = std::map<node_id, state_loss>;
