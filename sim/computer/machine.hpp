@@ -248,10 +248,12 @@ public:
         clock_changed();
     }
     void step_clock(std::int64_t ns) {
+        if (ns < 0 && clock_.wall_ns() > set_back_from_ns_) set_back_from_ns_ = clock_.wall_ns();
         clock_.step(ns);
-        clock_was_set_back_ = clock_was_set_back_ || ns < 0;
     }
-    bool clock_was_set_back() const noexcept { return clock_was_set_back_; }
+    bool clock_was_set_back() const noexcept { return set_back_from_ns_ != 0; }
+    /// Whether the wall clock has shown a later time than it does now.
+    bool clock_is_behind() const noexcept { return clock_.wall_ns() < set_back_from_ns_; }
     /// Advances the monotonic clock by `time`. Timers that expire as a result fire immediately.
     void leap_clock(duration time) {
         clock_.leap(time);
@@ -379,7 +381,7 @@ private:
     node_id id_;
     machine_options options_;
     node_clock clock_;
-    bool clock_was_set_back_ = false;
+    std::int64_t set_back_from_ns_ = 0;  ///< the latest time that the wall clock has shown before a step back
     sim_disk disk_;
     disk_damage damage_;
     call_hook hook_;

@@ -36,6 +36,7 @@
 #include <sim/folder/lying_readers.hpp>
 #include <sim/folder/rendezvous/rendezvous_run.hpp>
 #include <sim/folder/rollback_guard.hpp>
+#include <sim/folder/set_back_clocks.hpp>
 #include <sim/folder/started_copies.hpp>
 #include <sim/folder/takers.hpp>
 #include <sim/folder/turns/turn_cluster.hpp>
@@ -218,6 +219,10 @@ private:
         if (!restores_.was_rolled_back(id) || !restores_.rolled_back_disks().at(id).contains(identity->disk))
             losses_.at(id).recovered();
     }
+    void note_aside(machine& m) {
+        if (clocks_.misleads(m)) restored_.may_take(m.id());
+        restored_.note_aside(m);
+    }
     /// A node that has lost its records leaves the files in its staging directories to a person.
     void excuse_strays(machine& m) {
         edit_history& history = folders_.reader(m.id()) ? folders_.reader(m.id())->history() : history_;
@@ -269,22 +274,24 @@ private:
     void ask_barrier(node_id id, duration timeout, const std::string& path, std::function<void(bool)> done) {
         folder_program* p = program_of(id);
         if (!p) return;
-        sim_disk& disk = machines()[id.value - 1]->disk();
-        disk.finish_closes();
-        auto ended = [this, id, asked = promises_.asked(disk, path), done = std::move(done)](const barrier_result& r) {
-            if (r.ok && told_of_edits(id, asked.at)) barrier_passed(*machines()[id.value - 1], asked);
+        machine& m = *machines()[id.value - 1];
+        m.disk().finish_closes();
+        auto ended = [this, id, &m, asked = promises_.asked(m.disk(), path),
+                      clock_causes = set_back_clocks::causes_past(m), done = std::move(done)](const barrier_result& r) {
+            if (r.ok && told_of_edits(id, asked.at)) barrier_passed(m, asked, clock_causes);
             if (!r.ok) promises_.failed(id, asked, r);
             // Excuse: "A disk that ignores case keeps only one of two names that differ only in case."
             done(r.ok || (asked.path.empty() && r.why == barrier_failure::unwritable && is_name_taken()));
         };
         p->node.barrier(timeout, std::move(ended), barrier_scope::reachable_nodes, {path});
     }
-    void barrier_passed(machine& m, const barrier_promise::question& asked) {
+    void barrier_passed(machine& m, const barrier_promise::question& asked, std::uint64_t clock_causes) {
         const node_id id = m.id();
         note_recovery(id);
-        restored_.note_aside(m);
+        note_aside(m);
         if (asked.path.empty()) {
             caught_up_at_[id] = asked.at;
+            clocks_.barrier_passed(id, clock_causes);
             losses_.at(id).caught_up(w_.now(), m.disk());
             if (!may_have_old_files(id)) restored_.caught_up(m);
             excuse_strays(m);
@@ -350,7 +357,7 @@ private:
             if (restored != 0) provenance_.lost_records(m->id());
             if (restored != 0) restored_.may_take(m->id());
             // A node holds the removal of its last files if `.lockstep` vanished at the same time.
-            const bool holds_removals = m->clock_was_set_back() || directories_.has_lost_control(m->id());
+            const bool holds_removals = clocks_.misleads(*m) || directories_.has_lost_control(m->id());
             if (node && holds_removals) (void)accept_removals(*node);
         }
         w_.after(disks_found_within, trace_kind::user, nullptr, 0, [this] { look_after_held(); });
@@ -521,7 +528,8 @@ private:
         if (!may_wipe_state(m.disk(), std::string(root_path) + "/.lockstep", history_)) return false;
         folders_.destroying(m.id(), std::string(root_path) + "/.lockstep");
         folders_.wiped(m.id());
-        restored_.losing_state(m);
+        note_aside(m);
+        restored_.losing_state(m.id());
         losses_.at(m.id()).replaced(std::max(record().log(m.id()).last(), record().committed().index));
         return true;
     }
@@ -566,7 +574,7 @@ private:
         for (auto& m : machines()) {
             if (!members().is_present(m->id())) trees_->leave_out(m->id());
             excuse_strays(*m);
-            restored_.note_aside(*m);
+            note_aside(*m);
             if (local_versions* const reader = folders_.reader(m->id())) reader->ended(members().is_present(m->id()));
         }
     }
@@ -663,6 +671,7 @@ private:
     edit_history history_;
     excused_modes modes_{history_};
     state_losses losses_;
+    set_back_clocks clocks_;
     std::map<node_id, time_point> caught_up_at_;  ///< the request of the last whole barrier that passed on each node
     provenance provenance_{w_, root_path, what_.tuned};
     granted_rights rights_{w_, root_path};

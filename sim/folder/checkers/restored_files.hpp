@@ -49,10 +49,7 @@ public:
         outdated_[id][path] = edit_history::key(content);
     }
     /// Call before the node's state is wiped or replaced. A node with a new state joins with the option `merge`.
-    void losing_state(machine& m) {
-        note_aside(m);
-        outdated_.erase(m.id());
-    }
+    void losing_state(node_id id) { outdated_.erase(id); }
     /// Call when the node has got another cause to take the cluster's files.
     void may_take(node_id id) { last_taken_inode_[id] = any_inode; }
     /// Call when a barrier has shown that the node has finished taking. Later files must stay in their place.
@@ -73,11 +70,9 @@ public:
     }
 
     /// What a node has moved aside is left to a person. Call before a checker looks for its users' contents.
-    void note_aside(machine& m) {
-        // Excuse: "If a node's files were restored, or look so because its clock was set back, it moves the edits that
-        // it has not sent into `.lockstep/aside`."
-        give_up_aside(*m.disk().root(), m.clock_was_set_back() ? any_inode : last_taken_inode_[m.id()]);
-    }
+    // Excuse: "If a node's files were restored, or look so because its clock was set back, it moves the edits that it
+    // has not sent into `.lockstep/aside`."
+    void note_aside(machine& m) { give_up_aside(*m.disk().root(), last_taken_inode_[m.id()]); }
 
 private:
     static constexpr std::uint64_t any_inode = std::numeric_limits<std::uint64_t>::max();
