@@ -164,10 +164,7 @@ public:
         if (what.tuned.single_copies && !what.tuned.overlapping_faults) add_checker(conflicts_);
         contents_.is_name_taken = [this] { return is_name_taken(); };
         add_onlooker(contents_);
-        secrets_.may_lack_own_edits = [this](node_id id) {
-            return may_have_old_files(id) ||
-                   !mounts_.all_seen(id, std::max(caught_up_at_[id], time_point(duration(1))));
-        };
+        secrets_.may_lack_own_edits = [this](node_id id) { return may_lack_own_edits(id); };
         add_checker(secrets_);
         add_checker(rollbacks_);
         add_checker(copies_);
@@ -349,6 +346,17 @@ private:
         });
     }
 
+    /// Whether a barrier could end an excuse of this node, in a run whose users ask for none. A written scenario is left
+    /// to recover by itself, unless it has chosen how its faults are spaced.
+    bool needs_barrier(const machine& m) {
+        const tunables& t = what_.tuned;
+        const node_id id = m.id();
+        if (has_workload_ended_ || t.barrier_pause_max != duration::zero() || t.kernel_events.is_unreliable())
+            return false;
+        if (!has_files(id) || !mounts_.all_seen(id, w_.now())) return false;
+        if (clocks_.misleads(m) && !m.clock_is_behind()) return true;
+        return (t.spaced_faults || t.overlapping_faults) && (may_lack_own_edits(id) || losses_.at(id).may_be_mended());
+    }
     void look_after_held() {
         for (auto& m : machines()) {
             node_type* const node = node_of(*m);
@@ -359,6 +367,7 @@ private:
             // A node holds the removal of its last files if `.lockstep` vanished at the same time.
             const bool holds_removals = clocks_.misleads(*m) || directories_.has_lost_control(m->id());
             if (node && holds_removals) (void)accept_removals(*node);
+            if (needs_barrier(*m)) ask_barrier(m->id(), disks_found_within / 2, "", [](bool) {});
         }
         w_.after(disks_found_within, trace_kind::user, nullptr, 0, [this] { look_after_held(); });
     }
@@ -603,6 +612,9 @@ private:
         }
     }
     bool may_have_old_files(node_id id) const { return losses_.at(id).may_have_old_files(w_.now()); }
+    bool may_lack_own_edits(node_id id) {
+        return may_have_old_files(id) || !mounts_.all_seen(id, std::max(caught_up_at_[id], time_point(duration(1))));
+    }
 
     node_type* running(node_id id) const { return program_of(id) ? &program_of(id)->node : nullptr; }
     node_type* node_of(const machine& m) const { return running(m.id()); }

@@ -75,6 +75,8 @@ public:
     /// Whether the node may still find damage in its state. That ends with a wipe, or once the damaged bytes are gone and
     /// a later process has caught up. Damaged chunks need the wipe, since a node may miss one at any later time.
     bool is_hit() const noexcept { return damage_ != damage::none; }
+    /// Whether the next barrier may end is_hit().
+    bool may_be_mended() const noexcept { return damage_ == damage::before_start; }
     bool lacks_records() const noexcept { return records_ != records::whole; }
     /// Whether the node could take an old version, or rights that it had lent itself, for an edit at that time.
     bool may_have_old_files(time_point at) const noexcept { return at < old_files_until_; }
