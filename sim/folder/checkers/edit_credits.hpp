@@ -97,13 +97,13 @@ public:
         return best;
     }
     /// The older credits of that inode and aspect are then out of date. Until the session ends, they still count for
-    /// other paths: a large content may be on its way under the file's former name.
+    /// other paths: a large content may be on its way under the file's former name. Each former name is still to be removed.
     void spend(const credit& spent, const std::string& path) {
         recovered_boots_ = session_boots_;
         // A draft that was sent is a version, even if it was still open (guarantees.md).
         if (spent.what == aspect::content) accounts_[spent.inode].closed.insert(spent.value);
         for (credit& c : accounts_[spent.inode].credits)
-            if (c.what == spent.what && c.call < spent.call) c.outdated_at.insert(path);
+            if (c.what == spent.what && c.what != aspect::departure && c.call < spent.call) c.outdated_at.insert(path);
         limit(spent, [&](const credit& c) { return c.what == spent.what && c.call == spent.call; });
     }
     /// A rename credits a removal and a new file too. A node that has proposed it as a move needs neither, unless the
