@@ -1,9 +1,10 @@
 // Makes the removal of files durable that no scan has seen. A program may fsync a file and remove it at once. Nothing is
-// proposed then, but a power failure after the next barrier must not bring the file back.
+// proposed then, but a power failure after the next barrier must not bring the file back. The same holds for rights that
+// a directory had only between two scans.
 //
-// So a barrier syncs the directories in which the watcher has reported the removal of an unknown name. Such events are
-// missing after a start, after an overflow and while the watcher polls. Then it syncs each directory whose ctime has
-// changed since the last such pass, which after a start is all of them.
+// So a barrier syncs the directories that the watcher has reported, and those in which it has reported the removal of an
+// unknown name. Such events are missing after a start, after an overflow and while the watcher polls. Then it syncs each
+// directory whose ctime has changed since the last such pass, which after a start is all of them.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -67,9 +68,9 @@ public:
 
     void hinted(const hint& h) {
         if (h.what == hint::kind::everything) lacks_events_ = true;
-        if (!h.removed || context_.tracker.local().resolve(h.path)) return;
-        if (directories_.size() == directories_max) lacks_events_ = true;
-        else directories_.insert(sync::split_path(h.path).parent);
+        const sync::known_record known = context_.tracker.local().find_path(h.path);
+        if (h.removed && !known) add(sync::split_path(h.path).parent);
+        else if (!h.removed && known && known->type == folder::entry_type::directory) add(h.path);
     }
 
     /// Call once the barrier's scans have ended, so that the local tree has the directories at their present paths. May
@@ -85,6 +86,11 @@ private:
         bool checks_all = false;
         std::vector<unique_function<void()>> waiting;
     };
+
+    void add(std::string directory) {
+        if (directories_.size() == directories_max) lacks_events_ = true;
+        else directories_.insert(std::move(directory));
+    }
 
     void begin() {
         sync_round next{{}, std::exchange(lacks_events_, false), std::exchange(waiting_, {})};
