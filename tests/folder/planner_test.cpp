@@ -293,6 +293,8 @@ TEST_CASE("a read-only directory is filled before it gets its mode") {
     b.committed.put(make(2, d.id, "f", entry_type::file));
     const plan p = b.settle({d.id, id_of(2)});
     REQUIRE(kinds(p) == std::vector<kind>{kind::make_directory, kind::write_content, kind::set_attributes});
+    REQUIRE(users_mode_of(p.actions[0].result) == 0555u);
+    REQUIRE_FALSE(p.actions[2].result.users_mode.has_value());
     REQUIRE_FALSE(difference(b.committed, b.disk));
 }
 
@@ -304,6 +306,8 @@ TEST_CASE("a read-only directory is made writable for a change and then restored
     b.committed.put(make(2, d.id, "f", entry_type::file));
     const plan p = b.settle({id_of(2)});
     REQUIRE(kinds(p) == std::vector<kind>{kind::set_attributes, kind::write_content, kind::set_attributes});
+    REQUIRE(users_mode_of(p.actions[0].result) == 0555u);
+    REQUIRE_FALSE(p.actions[2].result.users_mode.has_value());
     REQUIRE_FALSE(difference(b.committed, b.disk));
 }
 

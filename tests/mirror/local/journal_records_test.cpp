@@ -118,6 +118,16 @@ TEST_CASE("each record is read as it was written") {
     CHECK(std::get<sync::local_record>(*sync::decode_record(sync::encode_record(fitted_record()))) == fitted_record());
 }
 
+TEST_CASE("the record of a directory with a temporary mode keeps the mode that a user gave") {
+    auto opened = record(1, "d");
+    opened.type = folder::entry_type::directory;
+    opened.mode = 01755;
+    opened.users_mode = 01555u;
+    sync::journal_state state;
+    REQUIRE(sync::replay_record(state, sync::encode_record(opened)).has_value());
+    CHECK(state.synced.find(opened.id).value() == opened);
+}
+
 TEST_CASE("a record is written in the lowest format version that can represent it") {
     auto plain = record(1, "a");
     CHECK(sync::encode_record(plain).front() == std::byte{1});

@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,8 +27,6 @@ struct action {
     std::string path;
     std::string to_path;
     local_entry result;  ///< the state of the entry after the step; for removals, before it
-    /// If this is the first of two changes of a directory's rights: the mode that edits below it name until the second.
-    std::optional<std::uint32_t> users_mode{};
     friend bool operator==(const action&, const action&) = default;
 };
 

@@ -132,7 +132,7 @@ public:
     const std::set<entry_id>& made_up_names() const noexcept { return made_up_; }
 
     /// Call before find(). Remembers a directory with a temporary mode that has left its path.
-    LOCKSTEP_DECL void note_replaced_directory(const finding& found, const folder::tree& committed);
+    LOCKSTEP_DECL void note_replaced_directory(const finding& found);
     /// Handles one difference that a scan found between the disk and local(). `committed` shows the conflicts that
     /// earlier edits of the file have met.
     LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation, const folder::tree& committed = {});
@@ -228,10 +228,7 @@ public:
     void share(entry_id entry, const folder::tree& committed) {
         local_.share(entry, committed);
         bases_.forget(entry);
-        if (committed.find(entry)) closed_modes_.erase(entry);
     }
-    /// Call after placed() for a directory between two steps of a change of its mode. No user gave the mode in between.
-    void restricted(entry_id directory, std::uint32_t users_mode) { closed_modes_[directory] = users_mode; }
     /// The modes of the directories above `path`, as users gave them: without this node's temporary changes.
     LOCKSTEP_DECL folder::detail::parent_modes modes_above(entry_id parent, const std::string& path) const;
     /// Stores the volume number (volume_identity.hpp) in the local record of the volume's top directory.
@@ -647,7 +644,6 @@ private:
     opened_directories opened_;
     detail::former_inodes former_;
     detail::announced_rights announced_;
-    std::map<entry_id, std::uint32_t> closed_modes_;  // of directories with a temporary mode, or whose chmod waits
     detail::removed_directories removed_directories_;
     gone_versions gone_;
     detail::torn_files torn_;

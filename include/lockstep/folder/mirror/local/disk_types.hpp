@@ -41,7 +41,6 @@ struct disk_action {
     folder::detail::parent_modes parent_modes{};  ///< above `path`, if the step may displace a file
     std::string original{};  ///< for a new conflict copy: the name of the file beside it that has won
     bool is_trial = false;   ///< a write without content, which only finds out whether its accounts exist by now
-    std::optional<std::uint32_t> users_mode{};  ///< as in folder::action
     /// If the step adds a name below the root: what the local tree says is the directory that gets it.
     std::optional<file_status> parent{};
 };

@@ -6,6 +6,7 @@
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 namespace lockstep::sync {
@@ -23,16 +24,19 @@ class packed_record : public boost::intrusive_ref_counter<packed_record> {
 public:
     /// Shares `candidate` if the record holds that entry. It may be null.
     packed_record(const local_record& r, folder::shared_entry candidate, folder::recent_metadata& recent)
-        : held_(r.held), local_bits_(static_cast<std::uint8_t>(r.local_bits)), parked_(r.parked),
-          stamps_trusted_(r.stamps_trusted), doubted_(r.doubted), maybe_open_(r.maybe_open), subvolume_(r.subvolume),
-          suspect_(r.suspect), unverified_(r.unverified), has_outdated_rights_(r.has_outdated_rights),
+        : local_bits_(static_cast<std::uint8_t>(r.local_bits)), parked_(r.parked), stamps_trusted_(r.stamps_trusted),
+          doubted_(r.doubted), maybe_open_(r.maybe_open), subvolume_(r.subvolume), suspect_(r.suspect),
+          unverified_(r.unverified), has_outdated_rights_(r.has_outdated_rights),
+          users_mode_(r.users_mode.value_or(0) & 01777u), has_users_mode_(r.users_mode.has_value()), held_(r.held),
           entry_(candidate && holds(r, *candidate) ? std::move(candidate) : make_record(entry_of(r, recent))),
           disk_(r.disk), listed_ns_(r.listed_ns), volume_(r.volume), seen_(recent.share(r.seen)), fit_(r.fit) {}
 
     local_record unpacked() const {
         const folder::entry& e = *entry_;
+        std::optional<std::uint32_t> users_mode;
+        if (has_users_mode_) users_mode = std::uint32_t{users_mode_};
         return {{e.id, e.where, e.type, e.mode, e.mtime_ns, e.hash, e.size, e.content_version, e.placement_version,
-                 parked_, e.metadata, has_outdated_rights_},
+                 parked_, e.metadata, has_outdated_rights_, users_mode},
                 disk_,
                 stamps_trusted_,
                 doubted_,
@@ -64,7 +68,6 @@ private:
         return e;
     }
 
-    hold held_;
     std::uint8_t local_bits_;
     bool parked_ : 1;
     bool stamps_trusted_ : 1;
@@ -74,6 +77,9 @@ private:
     bool suspect_ : 1;
     bool unverified_ : 1;
     bool has_outdated_rights_ : 1;
+    std::uint16_t users_mode_ : 10;
+    bool has_users_mode_ : 1;
+    hold held_ : 3;
     folder::shared_entry entry_;
     file_status disk_;
     std::int64_t listed_ns_;

@@ -94,6 +94,7 @@ private:
         sometimes(probe::attributes_set_unrecorded, has_mode && record.mode != wanted.mode);
         if (has_mode) {
             record.mode = wanted.mode & ~wanted.local_bits;
+            record.users_mode = wanted.users_mode;
             record.local_bits = wanted.local_bits;
             record.disk.mode = found->disk.mode;
         }

@@ -201,7 +201,10 @@ private:
             disk_.unsynced.insert(found.path);
             auto opened = disk_.open(found.path);
             // On failure, put the actual mode in the local record, so that a later batch tries again.
-            if (!opened || !fs_.set_mode(*opened, mode)) intent.record.mode = disk.mode & ~set_id_bits;
+            if (!opened || !fs_.set_mode(*opened, mode)) {
+                intent.record.users_mode = folder::users_mode_of(intent.record);
+                intent.record.mode = disk.mode & ~set_id_bits;
+            }
         }
         // Store the expected mode. If a user has set a different one, the first scan then sees the difference.
         disk.mode = with_special_bits(mode_on_disk(intent.record), disk.mode);

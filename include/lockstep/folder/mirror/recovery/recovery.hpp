@@ -166,6 +166,7 @@ private:
             records_.find_inode(found->disk, records_.resolve(split_path(loosened.path).parent).value_or(root_entry));
         if (!record || (record->disk.mode != found->disk.mode && record->disk.mode != loosened.disk.mode)) return;
         const std::uint32_t mode = is_restored ? loosened.disk.mode : found->disk.mode;
+        if (!is_restored && !record->users_mode) record->users_mode = recorded_mode(*record, loosened.disk.mode);
         record->mode = recorded_mode(*record, mode);
         record->disk.mode = mode;
         disk_.put(*record);

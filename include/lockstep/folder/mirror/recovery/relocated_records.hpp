@@ -92,7 +92,7 @@ private:
         const bool same_times = now->mtime_ns == record.disk.mtime_ns;
         record.stamps_trusted = record.stamps_trusted && same_times && now->size == record.disk.size;
         if (record.type == folder::entry_type::file || (is_directory && !same_times))
-            record.mode = recorded_mode(record, now->mode);
+            folder::take_users_mode(record, recorded_mode(record, now->mode));
         if (!same_times && !is_directory) record.mtime_ns = record.type == folder::entry_type::file ? now->mtime_ns : 0;
         // If the copy preserved a directory's mtime, a different mode is a user's chmod. Keep the old mode in the
         // record, so that the next scan finds the difference.

@@ -618,7 +618,7 @@ private:
                 queue_.add(std::move(target), generation);
             return;
         }
-        tracker_.note_replaced_directory(found, committed_);
+        tracker_.note_replaced_directory(found);
         if (found.what == sync::finding::kind::changed && found.disk.type == file_type::directory)
             large_.demand_current(found.path);
         if (lacks_records_ && tracker_.recognise(found, generation, committed_)) {

@@ -26,7 +26,7 @@ inline bool needs_new_inode(const sync::local_record& old, const folder::local_e
 }
 
 /// The read-only directories that the cluster has removed, and that `planned` only empties. Their mode must stay, since
-/// an edit may bring them back with it. The writer adds the owner's permissions for each call instead.
+/// no later step would restore it. The writer adds the owner's permissions for each call instead.
 inline std::set<entry_id> emptied_read_only(const std::vector<folder::action>& planned, const sync::local_tree& local,
                                             const folder::tree& committed) {
     using kind = folder::action::kind;
@@ -62,6 +62,9 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         const sync::known_record local = before != latest.end() ? before->second : tracker.local().find(step.entry);
         sync::local_record record = local ? *local : sync::local_record{};
         static_cast<folder::local_entry&>(record) = step.result;
+        // The planner cannot tell this, since its tree may have copies of local records, with their temporary modes.
+        const folder::entry* const wanted = record.users_mode ? committed.find(step.entry) : nullptr;
+        if (wanted && wanted->mode == record.mode) record.users_mode.reset();
         if (record.local_bits != 0) {
             const bool gets_accounts = (scope.outdated(local->metadata, record.metadata) & ~xattrs_part) != 0;
             record.local_bits = gets_accounts ? 0 : sync::lasting_local_bits(*local, record.mode);
@@ -82,7 +85,6 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
             else if (record.type == folder::entry_type::file)
                 action.original = folder::original_name(committed, step.entry);
             action.record = record;
-            action.users_mode = step.users_mode;
             action.sync_content = unconfirmed.contains(step.entry) && tracker.needs_sync(step.entry);
             actions.push_back(std::move(action));
         }

@@ -445,9 +445,20 @@ private:
         if (tracker_.forget_if_unreachable(id)) local_tree_corrected();
     }
 
+    /// After `chmod u+w` on another node, the temporary mode of a directory is the committed one, without any step.
+    void accept_temporary_mode(entry_id id) {
+        sync::known_record here = tracker_.local().find(id);
+        const folder::entry* const wanted = here && here->users_mode ? committed_.find(id) : nullptr;
+        if (!wanted || wanted->mode != here->mode) return;
+        here->users_mode.reset();
+        tracker_.adopted(*here);
+        context_.unconfirmed.add(id);
+    }
+
     /// Call when the disk holds the committed state of the entry. If a user made that edit here, adds a step that
     /// writes its journal record. Otherwise removes the entry from the backlog.
     void confirm_or_forget(entry_id id, std::vector<sync::disk_action>& actions) {
+        accept_temporary_mode(id);
         // While its directory is parked (moved to staging to free a path), a file has no path to fsync. Retry later.
         const bool is_in_parked = tracker_.local().find(id) && committed_.find(id) && !tracker_.local().path_of(id);
         if (is_in_parked && context_.unconfirmed.contains(id)) return backlog_.defer(id);
@@ -565,7 +576,6 @@ private:
             tracker_.removed(action.entry);
         } else if (action.what == kind::confirm) confirmed(action.entry, outcome.record);
         else if (action.what != kind::forget) tracker_.placed(outcome.record);
-        if (action.users_mode) tracker_.restricted(action.entry, *action.users_mode);
         scans_.done(action, outcome, tracker_.local());
         if (outcome.displaced) add_displaced(*outcome.displaced);
         if (outcome.rights_dropped)

@@ -262,7 +262,10 @@ private:
         const std::string path = *disk_.path_of(wanted.where);
         if (wanted.type == entry_type::directory) {
             if (!scope_.has_owners()) result.mode |= 0300u;  // u+wx, to create the children; see set_final_modes()
-            if (result.mode != wanted.mode) opened_.insert(wanted.id);
+            if (result.mode != wanted.mode) {
+                result.users_mode = wanted.mode;
+                opened_.insert(wanted.id);
+            }
             emit(kind::make_directory, path, {}, result);
         } else {
             bytes_ += wanted.size;
@@ -316,10 +319,10 @@ private:
         grant_access(there.where.parent, /*write=*/false);
         result.metadata = edited(wanted.metadata, result.mode);
         if (has_rights_of(there, result)) return;
-        emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
         // Until the directory is opened, a save in it is made in a closed place, and must say so (late_edits.hpp).
         const std::uint32_t mode = committed_.find(wanted.id)->mode;
-        plan_.actions.back().users_mode = (wider_for_others(mode, result.mode) & 0011) != 0 ? there.mode : mode;
+        result.users_mode = (wider_for_others(mode, result.mode) & 0011) != 0 ? users_mode_of(there) : mode;
+        emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
     }
 
     /// The wanted mode without the permissions that others do not have yet.
@@ -346,7 +349,7 @@ private:
         result.id = wanted.id;
         result.where = wanted.where;
         result.type = wanted.type;
-        if (wanted.type != entry_type::symlink) result.mode = wanted.mode;
+        if (wanted.type != entry_type::symlink) take_users_mode(result, wanted.mode);
         if (wanted.type != entry_type::directory) result.mtime_ns = wanted.mtime_ns;
         result.hash = wanted.hash;
         result.size = wanted.size;
@@ -515,6 +518,7 @@ private:
             if ((there.mode & need) == need || there.parked) continue;
             const auto path = disk_.path_of(*id);
             if (!path) continue;
+            there.users_mode = users_mode_of(there);
             there.mode |= 0300u;
             opened_.insert(*id);
             emit(kind::set_attributes, *path, {}, there);

@@ -254,11 +254,6 @@ LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
     if (!old || old->disk != record.disk) drifted_.erase(record.id);
     local_record now = record;
     now.listed_ns = old ? old->listed_ns : 0;  // `record.listed_ns` dates from planning and may be outdated
-    if (old && old->type == folder::entry_type::directory && old->mode != now.mode) {
-        if ((now.mode & ~loosened_bits) == (old->mode & ~loosened_bits) && now.mode > old->mode)
-            closed_modes_[now.id] = old->mode;
-        else closed_modes_.erase(now.id);
-    }
     note_former_occupant(now);
     put(now);
     made_up_.erase(record.id);
@@ -269,7 +264,7 @@ LOCKSTEP_DECL folder::detail::parent_modes edit_tracker::modes_above(entry_id pa
         const edit_tracker& tracker;
         known_record find(entry_id id) const {
             known_record record = tracker.local_.find(id);
-            if (record && tracker.closed_modes_.contains(id)) record->mode = tracker.closed_modes_.at(id);
+            if (record) record->mode = folder::users_mode_of(*record);
             return record;
         }
     };

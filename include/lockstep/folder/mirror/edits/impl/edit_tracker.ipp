@@ -203,14 +203,11 @@ LOCKSTEP_DECL void edit_tracker::scan_when_parent_known(const std::string& path,
     else scan_when_decided(at->first, std::move(directory), generation);
 }
 
-LOCKSTEP_DECL void edit_tracker::note_replaced_directory(const finding& found, const folder::tree& committed) {
+LOCKSTEP_DECL void edit_tracker::note_replaced_directory(const finding& found) {
     using enum finding::kind;
     if (found.what != changed && found.what != refreshed && found.what != vanished) return;
     const known_record old = local_.find(found.entry);
-    if (!old || old->type != folder::entry_type::directory || same_inode(old->disk, found.disk)) return;
-    // An undecided edit may be a user's chmod.
-    if (const folder::entry* const entry = committed.find(old->id); entry && !by_entry_.contains(old->id))
-        opened_.replaced(*old, entry->mode);
+    if (old && !same_inode(old->disk, found.disk)) opened_.replaced(*old);
 }
 
 LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t generation,
@@ -239,7 +236,8 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
         command.path.clear();
         wait_for_directory(command.entry, found.path, generation);
     }
-    const local_record record = record_of(found, command.entry, command.where);
+    local_record record = record_of(found, command.entry, command.where);
+    if (command.mode != record.mode) record.users_mode = command.mode;
     put(record);
     sync_found(found, record, /*has_new_name=*/true);
     if (arrived) made_up_.insert(command.entry);
@@ -346,7 +344,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     record.maybe_open = found.maybe_open;
     forget_doubts(record);
     record.suspect = found.has_committed_content;
-    record.mode = command.mode;
+    folder::take_users_mode(record, command.mode);
     record.local_bits = found.local_bits;
     record.mtime_ns = command.mtime_ns;
     detail::add_metadata(command, record, old, found.metadata, detail::renamed_over(found, old, local_));
@@ -355,7 +353,6 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
         record.size = found.size;
     }
     unseen_.erase(record.id);
-    closed_modes_.erase(record.id);
     put(record);
     // A new file can get the number of the old one. Only a birth time from an earlier tick tells them apart.
     const bool may_be_new = found.content_changed && (!old.stamps_trusted || old.disk.birth_ns == 0);
@@ -647,7 +644,6 @@ LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     held_.erase(entry);
     missing_.erase(entry);
     made_up_.erase(entry);
-    closed_modes_.erase(entry);
     bases_.forget(entry);
     if (delayed_.erase(entry) && !by_entry_.contains(entry)) release_scans(entry);
 }

@@ -226,7 +226,7 @@ LOCKSTEP_DECL void edit_tracker::propose_again(entry_id directory, std::uint64_t
     command.entry = next_id();
     command.where = old.where;
     command.type = old.type;
-    command.mode = old.mode;
+    command.mode = folder::users_mode_of(old);
     command.metadata = old.metadata;
     propose(std::move(command), generation);
 }

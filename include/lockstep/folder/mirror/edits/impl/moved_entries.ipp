@@ -122,7 +122,7 @@ LOCKSTEP_DECL void edit_tracker::propose_rights_first(const finding& found, cons
                                                       std::uint64_t generation) {
     sometimes(probe::rights_proposed_before_move);
     local_record record = old;
-    if (!has_recorded_mode(found, old) || found.metadata.fit) record.mode = found.mode();
+    if (!has_recorded_mode(found, old) || found.metadata.fit) folder::take_users_mode(record, found.mode());
     record.disk.mode = found.disk.mode;
     record.disk.accounts = found.disk.accounts;
     record.local_bits = found.local_bits;
@@ -136,7 +136,6 @@ LOCKSTEP_DECL void edit_tracker::propose_rights_first(const finding& found, cons
     set_what_changed(command, old);
     detail::add_metadata(command, record, old, found.metadata, std::nullopt);
 
-    closed_modes_.erase(old.id);
     put(record);
     syncs_.add({found.path, found.disk, found.sync});
     propose(std::move(command), generation);

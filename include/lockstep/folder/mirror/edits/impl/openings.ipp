@@ -145,7 +145,7 @@ LOCKSTEP_DECL void edit_tracker::narrow_first(const finding& found, std::uint64_
     command.entry = record.id;
     command.where = record.where;
     command.mode = record.mode;
-    closed_modes_.erase(record.id);
+    record.users_mode.reset();
     put(record);
     syncs_.add({found.path, found.disk, found.sync});
     propose(std::move(command), generation);

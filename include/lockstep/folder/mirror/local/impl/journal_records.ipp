@@ -31,7 +31,7 @@ inline bool has_accounts(const local_record& r) noexcept { return r.disk.account
 
 /// The lowest format version that can hold the record.
 inline std::uint8_t version_of(const local_record& r) noexcept {
-    if (r.suspect || has_accounts(r)) return 7;
+    if (r.suspect || has_accounts(r) || r.users_mode) return 7;
     if (r.fit) return 6;
     if (r.metadata || r.seen) return 5;
     if (r.volume != 0) return is_subvolume(r) ? 4 : 3;
@@ -126,12 +126,14 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     append_le(to, std::to_underlying(r.held));
     append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     if (version >= 3) append_le(to, r.volume);
-    if (version >= 7) append_le(to, static_cast<std::uint8_t>((r.suspect ? 1 : 0) | (has_accounts(r) ? 2 : 0)));
+    const int more_flags = (r.suspect ? 1 : 0) | (has_accounts(r) ? 2 : 0) | (r.users_mode ? 4 : 0);
+    if (version >= 7) append_le(to, static_cast<std::uint8_t>(more_flags));
     if (has_accounts(r)) {
         append_le(to, r.disk.accounts.group);
         append_le(to, r.disk.accounts.acl);
         append_le(to, static_cast<std::uint8_t>(r.local_bits));
     }
+    if (r.users_mode) append_le(to, static_cast<std::uint16_t>(*r.users_mode));
     if (r.fit) write(to, *r.fit);
     if (!r.metadata && !r.seen) return;
     folder::append_metadata(to, *r.metadata);
@@ -171,7 +173,9 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
         r.disk.accounts = {from.number<std::uint32_t>(), from.number<std::uint32_t>()};
         r.local_bits = from.number<std::uint8_t>();
     }
-    if (more_flags > 3 || r.local_bits > 077 || has_accounts(r) != ((more_flags & 2) != 0)) from.fail();
+    if ((more_flags & 4) != 0) r.users_mode = from.number<std::uint16_t>();
+    if (r.users_mode && *r.users_mode > folder::mode_bits_of(folder::entry_type::directory)) from.fail();
+    if (more_flags > 7 || r.local_bits > 077 || has_accounts(r) != ((more_flags & 2) != 0)) from.fail();
     if ((flags & 32) != 0 && (flags & 16) == 0) from.fail();  // only 0.6 wrote flag 32, which is ignored
     if ((flags & 64) != 0) r.fit = read_fit(from);
     r.has_outdated_rights = (flags & 128) != 0;
