@@ -143,7 +143,6 @@ public:
         });
         admin_.on_departure = [this](node_id id) { users_[id.value - 1]->leave(); };
         admin_.on_clean_stop = [this](node_id id) { provenance_.stopped_cleanly(id); };
-        provenance_.returned_after_restart = [this](std::uint32_t mode) { history_.may_have_opened(mode); };
         admin_.holds_back = [this] { return are_some_left_out(); };
         faults_->set_copies(
             [this](machine& m, bool is_clone) { return copies_.start(m, options_of(m.id()), is_clone); });

@@ -73,14 +73,6 @@ public:
         return false;
     }
 
-    std::vector<std::uint32_t> modes_of_returning_directories() const {
-        std::vector<std::uint32_t> modes;
-        const folder::entry* const edited = after_.find(after_.find(own_id()) ? own_id() : command_.entry);
-        for (auto* e = edited ? after_.find(edited->where.parent) : nullptr; e; e = after_.find(e->where.parent))
-            if (!before_.find(e->id)) modes.push_back(e->mode);
-        return modes;
-    }
-
     void spend(const std::set<std::uint64_t>& contents_of_entry) {
         if (precedes_move()) return;
         for (const edit_credits::credit& c : claimed_) {
@@ -401,8 +393,6 @@ std::string provenance::unfounded_change(watched_node& author, const folder::com
     if (change.empty() && books.opens_directory(directories_)) change = "an opening of a new directory";
     if (change.empty() && before.entries_digest() != tree_.entries_digest())
         books.spend(pasts_[command.entry].contents);
-    if (command.session.number > 1 && returned_after_restart)
-        for (const std::uint32_t mode : books.modes_of_returning_directories()) returned_after_restart(mode);
 
     if (change.empty() || !has_changed(before, tree_, is_visible) || tidies_conflict(author, command, before))
         return {};

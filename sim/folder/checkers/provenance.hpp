@@ -17,7 +17,6 @@
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -46,8 +45,6 @@ public:
     void replaces_destroyed(const std::string& path) { destroyed_.insert(path); }
     /// Call for each barrier that covers all edits from before `asked`.
     void barrier_passed(node_id id, time_point asked);
-    /// Optional. Gets the mode of each directory that a restarted node brings back.
-    std::function<void(std::uint32_t)> returned_after_restart;
     /// Call when a node has installed a snapshot, which replaces the entries after `applied` up to `last`.
     void installed(node_id id, log_index applied, log_index last);
     /// Call whenever a node has applied a command.

@@ -87,12 +87,6 @@ public:
     }
     /// A user gave a directory this mode.
     void gave_mode(std::uint32_t mode) { modes_.insert(mode & 01777); }
-    /// A node that ends while it fills a read-only directory forgets that it has added the owner's rights.
-    // Excuse: "A read-only directory that the node was filling may become writable for its owner"
-    void may_have_opened(std::uint32_t mode) {
-        const auto opens_to_it = [mode](std::uint32_t given) { return (given | 0300) == mode; };
-        if (std::ranges::any_of(modes_, opens_to_it)) modes_.insert(mode);
-    }
     bool is_users_mode(std::uint32_t mode) const { return modes_.contains(mode & 01777); }
     /// Records that a user removed a file's last link. Later writes to that file need not be preserved.
     void unlinked(node_id node, std::uint64_t serial) { unlinked_.insert({node, serial}); }
