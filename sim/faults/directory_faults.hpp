@@ -87,10 +87,12 @@ public:
         m.disk().close(*control);
         (void)m.disk().remove_directory(*root, control_name);
         m.disk().close(*root);
-        lost_control_.insert(m.id());
+        lost_control_[m.id()] = world_.now();
         return true;
     }
-    bool has_lost_control(node_id id) const { return lost_control_.contains(id); }
+    bool has_lost_control(node_id id, time_point since) const {
+        return lost_control_.contains(id) && lost_control_.at(id) >= since;
+    }
 
     /// Whether the node has had access to every entry from `since` on.
     bool allowed_all(node_id id, time_point since) const {
@@ -194,7 +196,7 @@ private:
     /// Originally denied paths, by node and inode serial.
     std::map<std::pair<node_id, std::uint64_t>, std::string> denied_;
     std::map<node_id, absence> away_;
-    std::set<node_id> lost_control_;
+    std::map<node_id, time_point> lost_control_;
     std::map<node_id, time_point> allowed_at_;  ///< when each node's last denial ended
     std::map<node_id, time_point> back_at_;
 };

@@ -364,7 +364,8 @@ private:
             if (restored != 0) provenance_.lost_records(m->id());
             if (restored != 0) restored_.may_take(m->id());
             // A node holds the removal of its last files if `.lockstep` vanished at the same time.
-            const bool holds_removals = clocks_.misleads(*m) || directories_.has_lost_control(m->id());
+            const bool holds_removals =
+                clocks_.misleads(*m) || directories_.has_lost_control(m->id(), caught_up_at_[m->id()]);
             if (node && holds_removals) (void)accept_removals(*node);
             if (needs_barrier(*m)) ask_barrier(m->id(), disks_found_within / 2, "", [](bool) {});
         }
