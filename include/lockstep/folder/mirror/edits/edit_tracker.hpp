@@ -187,6 +187,10 @@ public:
     LOCKSTEP_DECL std::optional<held_opening> held_opening_of(entry_id entry) const;
     LOCKSTEP_DECL std::map<entry_id, held_opening> held_openings() const;
     LOCKSTEP_DECL bool has_opening_in(const std::string& directory) const;
+    LOCKSTEP_DECL bool is_in_opening(entry_id entry) const;
+    /// Call when a scan has found a directory as its record has it. If its new rights were waiting, a user has taken
+    /// them back. The next opening must not continue that wait, since it has new secrets to wait for.
+    LOCKSTEP_DECL void found_unopened(const std::string& directory);
     /// Whether all edits that scans have found are decided.
     bool idle() const noexcept { return undecided_.empty() && delayed_.empty() && openings_.empty(); }
     /// If the cluster removed a directory and created `anew` at the same path, reuses the directory on the disk for
@@ -518,7 +522,6 @@ private:
     LOCKSTEP_DECL postponed_paths list_postponed() const;
     LOCKSTEP_DECL bool is_out_of_reach(entry_id entry, const std::string& path) const;
     LOCKSTEP_DECL bool hides_edit(entry_id file, const std::string& path) const;
-    LOCKSTEP_DECL bool is_in_opening(entry_id entry) const;
     template <class F>
     void for_openings_above(entry_id directory, F f);
 

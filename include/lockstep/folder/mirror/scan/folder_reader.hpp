@@ -399,6 +399,7 @@ private:
         std::set<std::string> told;
         for (const auto& found : result.findings) told.insert(found.path);
         later_.scanned(result.findings);
+        openings_.scanned(result.directories, told);
         postpone_absent(result, generation);
         watch_and_scan(result, generation, on_the_way);
         for (const auto& path : barrier_scans_.scanned(context_.watcher, targets, result))
@@ -415,7 +416,10 @@ private:
         for (const auto& target : targets) saves_.scanned(target.path);
         links_.forget_replaced(result.findings);
         for (auto& found : result.findings) {
-            if (ignore_.postpones(found)) continue;
+            if (ignore_.postpones(found)) {
+                openings_.postponed(found, generation);
+                continue;
+            }
             ignore_.removals().renew(found.path);
             const std::uint64_t own_generation = later_.generation_of(found, generation);
             if (owners_.postpones(found, own_generation, is_awaited_by_barrier(own_generation))) continue;

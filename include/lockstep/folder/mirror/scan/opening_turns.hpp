@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <set>
 #include <string>
 
 namespace lockstep::detail {
@@ -18,6 +19,19 @@ class opening_turns {
 public:
     opening_turns(Context& context, const large_file_reader<Context>& large, const absent_entries<Context>& absent)
         : context_(context), large_(large), absent_(absent) {}
+
+    /// Call with the directories that a scan has met, and the paths of its findings.
+    void scanned(const auto& directories, const std::set<std::string>& found) {
+        if (context_.tracker.openings() == 0) return;
+        for (const auto& directory : directories)
+            if (!found.contains(directory.path)) context_.tracker.found_unopened(directory.path);
+    }
+
+    /// Call for a removal that cannot be proposed yet, and for which nothing else will scan. An opening waits for it.
+    void postponed(const sync::finding& removal, std::uint64_t generation) {
+        if (context_.tracker.is_in_opening(removal.entry))
+            context_.scan_after(idle_pause, {.path = removal.path}, generation);
+    }
 
     /// Call between two scans.
     void turn() {

@@ -89,6 +89,11 @@ LOCKSTEP_DECL void edit_tracker::end_opening(entry_id entry) {
     for (const auto& [path, generation] : ended.mapped().later_scans) scan_again({.path = path}, {}, generation);
 }
 
+LOCKSTEP_DECL void edit_tracker::found_unopened(const std::string& directory) {
+    const auto entry = local_.resolve(directory);
+    if (entry && !delayed_.contains(*entry)) end_opening(*entry);
+}
+
 /// Call when the local tree has a user's move. The scans that were requested below the old path will find nothing.
 LOCKSTEP_DECL void edit_tracker::revisit_moved(const local_record& moved) {
     for_openings_above(moved.where.parent, [&](entry_id, opening& o) {
