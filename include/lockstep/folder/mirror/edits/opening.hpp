@@ -41,7 +41,7 @@ struct opening {
     bool has_rights_of(const finding& found) const { return mode == found.mode() && seen == found.metadata.seen; }
 };
 
-/// An opening that waits for a file which is unreadable or too large. Barriers leave it out, and fail for its paths.
+/// An opening that waits for a file which the node cannot send. Barriers leave it out, and fail for its paths.
 struct held_opening {
     std::string path;
     std::string former_path;  ///< where other nodes still have the entry

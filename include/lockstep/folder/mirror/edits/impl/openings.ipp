@@ -320,10 +320,12 @@ LOCKSTEP_DECL bool edit_tracker::is_out_of_reach(entry_id entry, const std::stri
     return !record || record->type != folder::entry_type::file || (record->mode & 0444) == 0;
 }
 
-/// Whether the file is unreadable or too large, so that only a person can bring out an edit of it.
+/// Whether the file is unreadable, too large or waits for an account, so that an edit of it may stay unsent for long.
 LOCKSTEP_DECL bool edit_tracker::hides_edit(entry_id file, const std::string& path) const {
-    const auto skipped = blocked_.contains(file) ? skipped_.find(path) : skipped_.end();
-    if (skipped == skipped_.end() || is_out_of_reach(file, path)) return false;
+    const auto skipped = skipped_.find(path);
+    if (skipped == skipped_.end()) return false;
+    if (skipped->second == skip_reason::awaits_account) return true;
+    if (!blocked_.contains(file) || is_out_of_reach(file, path)) return false;
     return skipped->second == skip_reason::unreadable || skipped->second == skip_reason::too_large;
 }
 
@@ -331,7 +333,7 @@ LOCKSTEP_DECL std::optional<held_opening> edit_tracker::held_opening_of(entry_id
     const auto at = openings_.find(entry);
     if (at == openings_.end() || at->second.unvisited.empty()) return std::nullopt;
     const entry_id awaited = at->second.unvisited.back();
-    if (!blocked_.contains(awaited)) return std::nullopt;
+    if (skipped_.empty()) return std::nullopt;
     const auto file = local_.path_of(awaited), path = local_.path_of(entry);
     const auto former = delayed_.contains(entry) ? local_.path_of(delayed_.place(entry)) : path;
     if (!file || !path || !former || !hides_edit(awaited, *file)) return std::nullopt;
