@@ -22,6 +22,10 @@ public:
     void applied(log_index index, const folder::command& command, const folder::tree& after, bool has_cause) {
         const bool is_of_directory = command.type == folder::entry_type::directory;
         const std::uint32_t sent = command.mode & 01777;
+        // A directory that is removed between the two steps of a chmod may return with the first.
+        if (command.what == folder::operation::set_attributes && history_.is_narrowed_mode(sent) &&
+            !history_.is_users_mode(sent))
+            has_cause = true;
         if (has_cause && is_of_directory) modes_.insert(sent);
         if (modes_.empty()) return;
         // A node that sends a moved directory as a new one may give its mode to an entry that has the name already.

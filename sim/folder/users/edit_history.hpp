@@ -88,6 +88,9 @@ public:
     /// A user gave a directory this mode.
     void gave_mode(std::uint32_t mode) { modes_.insert(mode & 01777); }
     bool is_users_mode(std::uint32_t mode) const { return modes_.contains(mode & 01777); }
+    /// The part of a user's chmod that shuts people out. Its node may send that first.
+    void may_narrow_to(std::uint32_t mode) { narrowed_modes_.insert(mode & 01777); }
+    bool is_narrowed_mode(std::uint32_t mode) const { return narrowed_modes_.contains(mode & 01777); }
     /// Records that a user removed a file's last link. Later writes to that file need not be preserved.
     void unlinked(node_id node, std::uint64_t serial) { unlinked_.insert({node, serial}); }
     bool is_unlinked(node_id node, std::uint64_t serial) const { return unlinked_.contains({node, serial}); }
@@ -165,6 +168,7 @@ private:
     std::vector<decay> decays_;
     std::set<std::uint64_t> given_up_;
     std::map<std::uint64_t, byte_buffer> stood_;
+    std::set<std::uint32_t> narrowed_modes_;
     std::set<std::uint32_t> modes_{0755};  ///< users create directories with mode 0755
     std::set<std::pair<node_id, std::uint64_t>> unlinked_;
 };

@@ -304,8 +304,7 @@ LOCKSTEP_DECL void sim_user::set_directory_mode(const std::string& path, std::ui
         (void)disk_.set_mode(file_, mode);
         const std::uint32_t after = disk_.inode_of(file_)->mode;
         history_.gave_mode(after);
-        // The part that shuts people out travels first. A directory that is removed just then may return with it.
-        history_.gave_mode((before & after) | ((before | after) & 01000));
+        history_.may_narrow_to((before & after) | ((before | after) & 01000));
         close_file();
         return true;
     });
