@@ -36,7 +36,8 @@ public:
         const auto path = after.path_of(command.entry);
         const bool is_small_file = command.type == folder::entry_type::file && !command.chunked;
         if (command.what != folder::operation::create || !is_small_file || !path) return;
-        if (waits_for_mode(command.entry, after)) return;
+        const bool is_repeated = after.find(command.entry)->placement_version != index;
+        if (is_repeated || waits_for_mode(command.entry, after)) return;
         const std::string top(path->contains('/') ? folder::split_first(*path).first : "");
         if (node_ != command.session.node) awaited_.push_back({command.entry, *path, top, command.hash});
     }
