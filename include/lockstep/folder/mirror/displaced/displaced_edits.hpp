@@ -19,6 +19,7 @@
 #include <lockstep/folder/mirror/large/large_file_reader.hpp>
 #include <lockstep/folder/mirror/local/options.hpp>
 #include <lockstep/folder/mirror/local/status.hpp>
+#include <lockstep/folder/tree/late_edits.hpp>
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <algorithm>
@@ -276,13 +277,21 @@ private:
         return true;
     }
 
-    /// Lets further edits of the displaced file go to the place that `entry` has in the cluster.
+    /// Lets further edits of the displaced file go to the place that `entry` has in the cluster. If its writer has opened
+    /// it in a closed directory, they still come from one (late_edits.hpp).
     void follow(sync::displaced_item& item, const folder::entry& entry) const {
         item.expected.id = entry.id;
         item.expected.where = entry.where;
         item.expected.placement_version = entry.placement_version;
         item.path = committed_.path_of(entry.id).value_or(item.path);
-        item.parent_modes = folder::detail::modes_above(committed_, entry.where.parent, item.path);
+        auto modes = folder::detail::modes_above(committed_, entry.where.parent, item.path);
+        const auto closed = std::ranges::find_if(item.parent_modes, folder::detail::is_closed);
+        const std::size_t depth = folder::detail::parents_in(item.path);
+        if (closed != item.parent_modes.end() && depth != 0 && std::ranges::none_of(modes, folder::detail::is_closed)) {
+            modes.resize(depth);
+            modes[std::min(static_cast<std::size_t>(closed - item.parent_modes.begin()), depth - 1)] = *closed;
+        }
+        item.parent_modes = std::move(modes);
     }
 
     /// Proposes the edit of a displaced file. Returns false if an earlier command for its entry is still pending; the
