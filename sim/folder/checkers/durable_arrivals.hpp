@@ -30,8 +30,7 @@ private:
         const std::string path = path_on(disk_, directory).value_or("") + "/" + std::string(name);
         if (!folder::is_within(path, root_) || path.contains("/.lockstep/") || written_.erase(file.serial) == 0) return;
         world_.judged(checker_id::durable_arrivals);
-        if (!file.has_synced_content())
-            wrong("shows " + path + " before its bytes are durable");
+        if (!file.has_synced_content()) wrong("shows " + path + " before its bytes are durable");
     }
 
     std::set<std::uint64_t> written_;  ///< the serials of files that users have not seen since the node wrote to them

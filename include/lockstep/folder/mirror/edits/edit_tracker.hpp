@@ -511,6 +511,7 @@ private:
     LOCKSTEP_DECL void begin_opening(const finding& found, bool shuts_out, std::uint64_t generation);
     LOCKSTEP_DECL void end_opening(entry_id entry);
     LOCKSTEP_DECL bool waits_to_open(const finding& found, const local_record& old, std::uint64_t generation);
+    LOCKSTEP_DECL bool can_close_replaced(const finding& found, const folder::tree& committed) const;
     LOCKSTEP_DECL void close_replaced(const finding& found, const folder::tree& committed, std::uint64_t generation);
     LOCKSTEP_DECL bool waits_for_closing(const finding& found, const folder::tree& committed, std::uint64_t generation);
     LOCKSTEP_DECL void visit_anew(entry_id entry, opening& o);

@@ -156,6 +156,15 @@ LOCKSTEP_DECL void edit_tracker::narrow_first(const finding& found, std::uint64_
     propose(std::move(command), generation);
 }
 
+/// Whether the committed version of a saved file can be closed until the save follows. The save must not undo another
+/// node's edit, and a fitted file does not show its mode.
+LOCKSTEP_DECL bool edit_tracker::can_close_replaced(const finding& found, const folder::tree& committed) const {
+    const known_record record = local_.find(found.entry);
+    const folder::entry* const old = committed.find(found.entry);
+    return old && old->type == folder::entry_type::file && old->hash == record->hash && old->mode == record->mode &&
+           record->mode == found.mode() && !record->fit;
+}
+
 /// Call for a save that has to follow an opening. It may hide a redaction from before the opening, so the committed version
 /// gets a mode that keeps it as private as it is. The save then brings the mode on the disk back.
 LOCKSTEP_DECL void edit_tracker::close_replaced(const finding& found, const folder::tree& committed,
@@ -163,11 +172,10 @@ LOCKSTEP_DECL void edit_tracker::close_replaced(const finding& found, const fold
     local_record record = *local_.find(found.entry);
     const folder::entry* const old = committed.find(record.id);
     if (!old || old->type != folder::entry_type::file) return;
-    // The save must not undo another node's edit, and a fitted file does not show its mode.
-    if (old->hash != record.hash || old->mode != record.mode || record.mode != found.mode() || record.fit)
-        return close_winner(record.id, committed, generation);
+    if (!can_close_replaced(found, committed)) return close_winner(record.id, committed, generation);
     const auto way = folder::detail::modes_above(committed, old->where.parent, *committed.path_of(record.id));
-    const std::uint32_t lost_bits = record.mode & ~folder::detail::mode_within(way, *old);
+    const bool has_acl = std::ranges::any_of(way, folder::detail::has_acl, &folder::detail::parent_mode::metadata);
+    const std::uint32_t lost_bits = record.mode & (has_acl ? 0077u : ~folder::detail::mode_within(way, *old));
     if (lost_bits == 0) return;
     record.mode &= ~lost_bits;
     record.disk.mode &= ~lost_bits;  // so that the next scan reports a chmod
@@ -196,7 +204,11 @@ LOCKSTEP_DECL bool edit_tracker::waits_for_closing(const finding& found, const f
             opening& o = at->second;
             const bool is_written_later =
                 found.content_changed && found.disk.mtime_ns > o.ctime_ns && found.disk.mtime_ns <= found.disk.ctime_ns;
-            if (!o.shuts_out || !is_file || (found.what != appeared && !is_written_later)) continue;
+            // An earlier save would arrive at the place before the move, and be kept private there for good.
+            const bool follows_move = found.what == changed && found.content_changed &&
+                                      (o.later_scans.contains(found.path) ||
+                                       (delayed_.contains(above->id) && can_close_replaced(found, committed)));
+            if (!o.shuts_out || !is_file || (found.what != appeared && !is_written_later && !follows_move)) continue;
             std::uint64_t& oldest = o.later_scans.try_emplace(found.path, generation).first->second;
             oldest = std::min(oldest, generation);
             o.generation = std::min(o.generation, generation);
