@@ -231,11 +231,12 @@ private:
         // A name that is sent late leaves the rights as they are.
         const folder::entry* const old = before_.find(command_.entry);
         if (!old || piece.key_in(committed_rights(0, *old->metadata)) == value) return true;
-        // A mode is also the mask of the ACL.
+        // A mode is also the mask of the ACL, but cannot tell what the mask was before the file became private.
         if (credits_.stores(piece.part))
             return claim(aspect_of(piece), value) ||
-                   (ends_privacy() &&
-                    piece.key_in(committed_rights(0, *folder::edited(old->metadata, command_.mode))) == value);
+                   (ends_privacy() && credits_.had(command_.path, piece, value) &&
+                    piece.key_in(committed_rights(0, *folder::edited(command_.metadata, old->mode))) ==
+                        piece.key_in(committed_rights(0, *old->metadata)));
         return !is_named && command_.what == folder::operation::write &&
                credits_.find(command_.path, aspect::arrival, type());
     }
