@@ -162,7 +162,8 @@ LOCKSTEP_DECL bool edit_tracker::can_close_replaced(const finding& found, const 
     const known_record record = local_.find(found.entry);
     const folder::entry* const old = committed.find(found.entry);
     return old && old->type == folder::entry_type::file && old->hash == record->hash && old->mode == record->mode &&
-           record->mode == found.mode() && !record->fit;
+           (old->metadata->differences(*record->metadata) & acls_part) == 0 && record->mode == found.mode() &&
+           !record->fit;
 }
 
 /// Call for a save that has to follow an opening. It may hide a redaction from before the opening, so the committed version
