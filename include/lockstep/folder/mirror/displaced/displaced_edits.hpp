@@ -285,9 +285,14 @@ private:
         item.expected.placement_version = entry.placement_version;
         item.path = committed_.path_of(entry.id).value_or(item.path);
         auto modes = folder::detail::modes_above(committed_, entry.where.parent, item.path);
-        const auto closed = std::ranges::find_if(item.parent_modes, folder::detail::is_closed);
+        const auto entering = [](const folder::detail::parent_mode& step) { return step.mode & 0011; };
+        const auto closed = std::ranges::min_element(item.parent_modes, {}, entering);
+        const auto is_wider = [&](const folder::detail::parent_mode& step) {
+            return entering(step) > entering(*closed);
+        };
         const std::size_t depth = folder::detail::parents_in(item.path);
-        if (closed != item.parent_modes.end() && depth != 0 && std::ranges::none_of(modes, folder::detail::is_closed)) {
+        if (closed != item.parent_modes.end() && folder::detail::is_closed(*closed) && depth != 0 &&
+            std::ranges::all_of(modes, is_wider)) {
             modes.resize(depth);
             modes[std::min(static_cast<std::size_t>(closed - item.parent_modes.begin()), depth - 1)] = *closed;
         }
