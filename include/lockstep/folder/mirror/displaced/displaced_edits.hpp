@@ -108,6 +108,7 @@ public:
         // If the committed entry (say, a new conflict copy) has no file on this disk yet, move the displaced file
         // there. The program's further writes then go to a visible file.
         if (now->type != known.type || tracker_.local().find(edit.entry) || files_.is_returning(edit.entry)) return;
+        if (folder::detail::wider_for_others(known.mode, now->mode) != 0) return;  // the entry was kept private
         file->returning = known;
         file->returning->parked = true;
     }
