@@ -27,10 +27,12 @@ public:
             if (!found.contains(directory.path)) context_.tracker.found_unopened(directory.path);
     }
 
-    /// Call for a removal that cannot be proposed yet, and for which nothing else will scan. An opening waits for it.
-    void postponed(const sync::finding& removal, std::uint64_t generation) {
-        if (context_.tracker.is_in_opening(removal.entry))
-            context_.scan_after(idle_pause, {.path = removal.path}, generation);
+    /// Call for a removal that has to wait until the ignore rules are known. An opening above it waits as well.
+    void postponed(sync::finding removal, std::uint64_t generation) {
+        if (!context_.tracker.is_in_opening(removal.entry)) return;
+        removal.what = sync::finding::kind::withheld;
+        removal.why_withheld = sync::skip_reason::rules_unknown;
+        context_.tracker.find(removal, generation);
     }
 
     /// Call between two scans.

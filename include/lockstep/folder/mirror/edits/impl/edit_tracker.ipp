@@ -475,6 +475,9 @@ LOCKSTEP_DECL void edit_tracker::forget_skipped(const scan_target& target) {
     }
     const std::string prefix = target.path.empty() ? "" : target.path + "/";
     if (target.deep) {
+        // The scan may take many turns to reach the file for which an opening waits.
+        for (const auto& [entry, held] : held_openings())
+            if (held.file.starts_with(prefix)) scan_again({.path = held.file}, {}, openings_.at(entry).generation);
         for (const auto& [id, path] : std::map(blocked_))
             if (path.starts_with(prefix)) unblock(id);
     } else if (here) {

@@ -333,11 +333,11 @@ LOCKSTEP_DECL bool edit_tracker::is_out_of_reach(entry_id entry, const std::stri
     return !record || record->type != folder::entry_type::file || (record->mode & 0444) == 0;
 }
 
-/// Whether the file is unreadable, too large or waits for an account, so that an edit of it may stay unsent for long.
+/// Whether an edit of the file may stay unsent for long, perhaps until a person acts.
 LOCKSTEP_DECL bool edit_tracker::hides_edit(entry_id file, const std::string& path) const {
     const auto skipped = skipped_.find(path);
     if (skipped == skipped_.end()) return false;
-    if (skipped->second == skip_reason::awaits_account) return true;
+    if (skipped->second == skip_reason::awaits_account || skipped->second == skip_reason::rules_unknown) return true;
     if (!blocked_.contains(file) || is_out_of_reach(file, path)) return false;
     return skipped->second == skip_reason::unreadable || skipped->second == skip_reason::too_large;
 }
