@@ -107,9 +107,9 @@ public:
         limit(spent, [&](const credit& c) { return c.what == spent.what && c.call == spent.call; });
     }
     /// A rename credits a removal and a new file too. A node that has proposed it as a move needs neither, unless the
-    /// file has a content that the moved entry never had. A new file that has got the inode number of a removed one may
+    /// file has a content or mtime that the moved entry lacks. A new file that has got the inode number of a removed one may
     /// pass for its move, and still brings its own mode.
-    void spend_call(const credit& spent, const std::set<std::uint64_t>& contents_of_entry) {
+    void spend_call(const credit& spent, const std::set<std::uint64_t>& contents_of_entry, std::int64_t mtime_ns) {
         const bool is_other_file = std::ranges::none_of(
             contents_of_entry, [&](std::uint64_t content) { return was_closed_with(spent, content); });
         limit(spent, [&](const credit& c) {
@@ -118,6 +118,7 @@ public:
             const bool is_file_departure =
                 c.what == aspect::departure && c.value == static_cast<std::uint64_t>(file_type::regular);
             if (is_file_departure && is_other_file && !contents_of_entry.empty()) return false;
+            if (c.what == aspect::mtime && c.value != static_cast<std::uint64_t>(mtime_ns)) return false;
             if (c.what >= aspect::owner) return false;  // a move does not carry them
             return c.call == spent.call && (c.what != aspect::content || contents_of_entry.contains(c.value));
         });

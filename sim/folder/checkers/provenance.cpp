@@ -78,7 +78,7 @@ public:
         for (const edit_credits::credit& c : claimed_) {
             credits_.spend(c, command_.path);
             if (command_.what == folder::operation::move && after_.find(command_.entry) && !has_replaced_moved_file(c))
-                credits_.spend_call(c, contents_of_entry);
+                credits_.spend_call(c, contents_of_entry, after_.find(command_.entry)->mtime_ns);
         }
     }
 
