@@ -312,10 +312,11 @@ private:
             found.unstored_mode = old.mode;
         // After a power failure (`doubted`), the apparent edit may be corruption. Clear its base version, so that it
         // becomes a conflict copy instead of replacing the committed content.
-        if (file.item.expected.doubted) {
-            file.item.expected.content_version = {};
-        } else if (const folder::entry* const copy = sync::detail::own_conflict_copy(
-                       committed_, tracker_.session().node, file.item.expected, found.hash)) {
+        if (old.doubted) file.item.expected.content_version = {};
+        const folder::entry* const copy =
+            sync::detail::own_conflict_copy(committed_, tracker_.session().node, old, found.hash);
+        if (copy) {
+            if (tracker_.has_command(copy->id)) return false;
             follow(file.item, *copy);
             file.item.expected.content_version = copy->content_version;
         }
@@ -327,7 +328,7 @@ private:
         read.mtime_ns = found.disk.mtime_ns;
         read.disk = found.disk;
         read.stamps_trusted = read.doubted = read.suspect = false;
-        if (!tracker_.find_displaced(file.item, std::move(found), file.generation)) return false;
+        if (!tracker_.find_displaced(file.item, std::move(found), file.generation, copy)) return false;
         // The program may write again, so later checks must compare the file with the state just proposed. release()
         // fills in the version numbers after the commit.
         if (file.maybe_open) file.item.expected = std::move(read);

@@ -166,8 +166,9 @@ public:
         return is_missing(entry) ? missing_.at(entry).located : whereabouts::unknown;
     }
     /// Proposes a user's edit of a file that this node has replaced or removed, and that is still in staging. Returns
-    /// false if an earlier command for the file is undecided: try again later.
-    LOCKSTEP_DECL bool find_displaced(const displaced_item& item, finding found, std::uint64_t generation);
+    /// false if an earlier command for the file is undecided: try again later. The edit amends `copy`, if given.
+    LOCKSTEP_DECL bool find_displaced(const displaced_item& item, finding found, std::uint64_t generation,
+                                      const folder::entry* copy = nullptr);
     /// Call when a command of this session was decided.
     LOCKSTEP_DECL void decided(log_index index, const folder::command& command, const folder::outcome& outcome,
                                const folder::tree& committed);
@@ -306,6 +307,7 @@ public:
     /// Call for a damaged file that needs no repair.
     void end_suspicion(entry_id file) { set_suspect(file, false); }
 
+    bool has_command(entry_id entry) const { return by_entry_.contains(entry); }
     /// Whether a command for the entry is undecided, or its move is delayed.
     bool has_edit(entry_id entry) const { return by_entry_.contains(entry) || delayed_.contains(entry); }
     /// Whether this node must not write, move or remove the file or directory. Either a user's edit of it is pending or

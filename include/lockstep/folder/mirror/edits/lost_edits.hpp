@@ -3,12 +3,14 @@
 #pragma once
 
 #include <lockstep/folder/mirror/local/staging.hpp>
+#include <lockstep/folder/tree/command.hpp>
 #include <lockstep/folder/tree/conflict_mark.hpp>
 #include <lockstep/folder/tree/conflict_original.hpp>
 #include <lockstep/folder/tree/local_entry.hpp>
 #include <lockstep/folder/tree/path.hpp>
 #include <lockstep/folder/tree/tree.hpp>
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -36,6 +38,15 @@ inline const folder::entry* own_conflict_copy(const folder::tree& committed, nod
         if (original_of(e) == winner->where.name) copy = &e;
     });
     return copy;
+}
+
+/// Call for a save that amends `copy`. Unless it brings a new mode, it admits only those whom both the copy and the saved
+/// file admit: a late edit's copy is private, and a chmod that has closed the file since has not reached the copy.
+inline void keep_both_closed(folder::command& save, const folder::entry& copy) {
+    if (save.sets_mode) return;
+    const std::uint32_t closed_bits = copy.mode & ~save.mode & 0077u;
+    save.mode = copy.mode & ~closed_bits;
+    save.sets_mode = closed_bits != 0;
 }
 
 /// `path` as users know it. While one directory takes the place of another, the old one has a temporary name.

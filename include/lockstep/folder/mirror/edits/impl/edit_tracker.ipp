@@ -431,7 +431,8 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     scan_once_trusted(found, generation);
 }
 
-LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, finding found, std::uint64_t generation) {
+LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, finding found, std::uint64_t generation,
+                                                const folder::entry* copy) {
     if (by_entry_.contains(item.expected.id)) return false;
     sometimes(probe::displaced_edit_proposed);
     found.path = item.path;
@@ -446,6 +447,7 @@ LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, find
     command.content_base = item.expected.content_version;
     command.placement_base = item.expected.placement_version;
     set_what_changed(command, item.expected);
+    if (copy) detail::keep_both_closed(command, *copy);
     local_record read = record_of(found, command.entry, command.where);
     if (command.type == item.expected.type) command.metadata = read.metadata = item.expected.metadata;
     read.stamps_trusted = false;

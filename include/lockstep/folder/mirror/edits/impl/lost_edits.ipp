@@ -55,7 +55,7 @@ LOCKSTEP_DECL void edit_tracker::amend_copy(folder::command save, const folder::
     save.entry = copy.id;
     save.where = copy.where;
     save.path = *committed.path_of(copy.id);
-    if (!save.sets_mode) save.mode = copy.mode;  // a late edit's copy is private, also after another conflict
+    detail::keep_both_closed(save, copy);
     save.content_base = copy.content_version;
     save.placement_base = copy.placement_version;
     save.parent_modes = folder::detail::modes_above(committed, copy.where.parent, save.path);
