@@ -161,12 +161,32 @@ bool open_edits::is_torn(const item& found) const {
            });
 }
 
+/// Whether `found` is an earlier version of a file that may look torn, and admits fewer people than it did, below a
+/// directory whose rights these edits have changed. The node cannot tell the file from a redaction.
+bool open_edits::is_kept_private(const std::string& path, const item& found) const {
+    const auto is_changed_above = [&](const auto& other) {
+        const std::vector<item>& states = other.second.states;
+        return is_at_or_below(parent_of(path), other.first) &&
+               ranges::any_of(states, [&](const item& it) { return it.rights() != states[0].rights(); });
+    };
+    const auto was_wider = [&](const item& old) {
+        return old.type == item_type::file && found.type == old.type && found.bytes == old.bytes &&
+               found.mtime_ns == old.mtime_ns && found.rights().is_within(old.rights()) &&
+               old.bytes != paths_.at(path).states.back().bytes;
+    };
+    if (!is_in_doubt() || !paths_.contains(path) || !ranges::any_of(paths_, is_changed_above)) return false;
+    const past& of = paths_.at(path);
+    return ranges::any_of(std::span(of.states).subspan(of.committed), was_wider);
+}
+
 bool open_edits::allows(const std::string& path, const item& found) const {
     const bool has_remained = found.type == item_type::file && has_bytes_of(remains_, found);
     if (is_copy(path)) return has_remained || has_bytes_of(suspects_, found);
     static const past untouched{std::vector<item>(1)};
     const past& of = paths_.contains(path) ? paths_.at(path) : untouched;
     if (of.has(found)) return true;
+    // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
+    if (is_kept_private(path, found)) return true;
     // Excuse: "A save that the crash interrupted is replicated as it is."
     if (has_remained && of.has(item{}) && (is_torn(found) || found.bytes.empty())) return true;
     if (!found.exists() || of.has_given_up(found) || (is_torn(found) && !has_bytes_of(of.states, found))) return false;

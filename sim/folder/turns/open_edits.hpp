@@ -65,6 +65,7 @@ private:
     bool may_look_torn(const item& file) const;
     bool was_edited_and_moved(const item& file) const;
     bool is_copy(const std::string& path) const;
+    bool is_kept_private(const std::string& path, const item& found) const;
     bool allows(const std::string& path, const item& found) const;
     std::optional<mismatch> find_lost_file(const plain_tree& found) const;
 
