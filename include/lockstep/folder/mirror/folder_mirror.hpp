@@ -516,7 +516,7 @@ private:
         LOCKSTEP_ASSERT(!proposed || !context_.options.stays_reader);
         for (const folder::command& command : commands) writer_.proposed(tracker_.proposals().at(command.sequence));
         for (const folder::command& command : commands) ignore_.proposed(command);
-        for (const std::string& path : tracker_.take_torn()) context_.reports.torn(path);
+        context_.reports.lost_edits(tracker_);
         context_.proposals.add(tracker_.take_notes(), std::move(commands), tracker_.take_syncs());
         context_.collect_scans();
         writer_.collect_writes();

@@ -411,6 +411,8 @@ public:
     std::vector<journal_record> take_notes() { return std::exchange(notes_, {}); }
     /// Paths of files that were proposed as conflict copies, because a power failure may have torn them.
     std::vector<std::string> take_torn() { return std::exchange(torn_paths_, {}); }
+    /// Paths of files that have won against an edit of this node, and admit fewer people than its user meant to.
+    std::vector<std::string> take_private_winners() { return std::exchange(private_winners_, {}); }
     std::vector<requested_scan> take_scans() {
         asked_by_name_.clear();
         for (const entry_id entry : std::exchange(shown_, {})) release_scans(entry);
@@ -658,6 +660,7 @@ private:
     std::vector<journal_record> notes_;
     edit_syncs syncs_;
     std::vector<std::string> torn_paths_;
+    std::vector<std::string> private_winners_;
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;
     // Inode and barrier generation of files whose other hard links already have scan requests.

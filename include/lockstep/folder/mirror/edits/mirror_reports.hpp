@@ -49,10 +49,16 @@ public:
             node_.fatal("writing the journal failed, this node stops (" + written.error().message() + ")");
         return false;
     }
-    void torn(const std::string& path) const {
-        node_.observe({report::level::warning,
-                       path + ": differs after a boot, and a power failure may have left it incomplete. The "
-                              "cluster's version keeps the name, and this one becomes a conflict copy"});
+    /// Reports files that may be torn, and the versions that stay private since an edit has lost against them.
+    void lost_edits(sync::edit_tracker& tracker) const {
+        for (const std::string& path : tracker.take_torn())
+            node_.observe({report::level::warning,
+                           path + ": differs after a boot, and a power failure may have left it incomplete. The "
+                                  "cluster's version keeps the name, and this one becomes a conflict copy"});
+        for (const std::string& path : tracker.take_private_winners())
+            node_.observe({report::level::warning,
+                           path + ": kept private, because the edit made on this node has lost against this version. "
+                                  "To publish it, change its mode"});
     }
     /// Call after each successful scan. Reports that the replicated directory is back, if it was missing.
     void root_read() {

@@ -87,6 +87,13 @@ LOCKSTEP_DECL void edit_tracker::follow_lost_edits(const folder::command& comman
     const bool has_lost = (is_save && outcome.kind == folder::outcome_kind::conflict_copy) ||
                           (is_removal && outcome.kind == folder::outcome_kind::refused);
     if (has_lost) close_winner(command.entry, committed, generation);
+    // close_replaced() has left it to this write to bring the mode back.
+    if (outcome.kind == folder::outcome_kind::conflict_copy && command.what == folder::operation::write &&
+        command.sets_mode) {
+        const folder::entry* const winner = committed.find(command.entry);
+        if (winner && winner->type == command.type && folder::detail::wider_for_others(command.mode, winner->mode) != 0)
+            private_winners_.push_back(*committed.path_of(winner->id));
+    }
     // `mv f.bak f` is a write even if it brings the bytes of the base.
     if (command.what == folder::operation::write && bases_.copy_of(command.entry) == outcome.entry) {
         const known_record file = local_.find(command.entry);
@@ -129,6 +136,7 @@ LOCKSTEP_DECL void edit_tracker::close_winner(entry_id file, const folder::tree&
         folder::detail::mode_within(folder::detail::modes_above(committed, winner->where.parent, path), *winner);
     if (mode == winner->mode) return;
     sometimes(probe::winner_closed_before_opening);
+    private_winners_.push_back(path);
     folder::command command = move_to(winner->where, *winner);
     command.what = folder::operation::set_attributes;
     command.path = path;
