@@ -84,16 +84,15 @@ LOCKSTEP_DECL void edit_tracker::follow_lost_edits(const folder::command& comman
         if (path && leave_winner_behind(file, *path, committed, generation)) return;
     }
     const bool is_removal = command.what == folder::operation::remove;
-    const bool has_lost = (is_save && outcome.kind == folder::outcome_kind::conflict_copy) ||
-                          (is_removal && outcome.kind == folder::outcome_kind::refused);
-    if (has_lost) close_winner(command.entry, committed, generation);
+    // A write without a base may be torn, but it may as well be a redaction.
+    const bool is_lost_write =
+        command.what == folder::operation::write && outcome.kind == folder::outcome_kind::conflict_copy;
+    if (is_lost_write || (is_removal && outcome.kind == folder::outcome_kind::refused))
+        close_winner(command.entry, committed, generation);
     // close_replaced() has left it to this write to bring the mode back.
-    if (outcome.kind == folder::outcome_kind::conflict_copy && command.what == folder::operation::write &&
-        command.sets_mode) {
-        const folder::entry* const winner = committed.find(command.entry);
-        if (winner && winner->type == command.type && folder::detail::wider_for_others(command.mode, winner->mode) != 0)
-            private_winners_.push_back(*committed.path_of(winner->id));
-    }
+    const folder::entry* const winner = is_lost_write && command.sets_mode ? committed.find(command.entry) : nullptr;
+    if (winner && winner->type == command.type && folder::detail::wider_for_others(command.mode, winner->mode) != 0)
+        private_winners_.push_back(*committed.path_of(winner->id));
     // `mv f.bak f` is a write even if it brings the bytes of the base.
     if (command.what == folder::operation::write && bases_.copy_of(command.entry) == outcome.entry) {
         const known_record file = local_.find(command.entry);
