@@ -1,5 +1,6 @@
-// Checks that a failed sync of users' data ends the process, and that one of the journal ends its records. Otherwise the
-// node relies on bytes that its disk may lack. Other checkers see that only if the power fails, and no peer makes up for it.
+// Checks that a failed sync of users' data ends the process, and that a failed sync or rename of the journal ends its
+// records. Otherwise the node relies on bytes that its next start may lack. Other checkers see that only after a crash at
+// the right moment, for which no peer makes up.
 // Source: docs/operating/disks.md; Rebello et al., Can applications recover from fsync failures?, 2020.
 #pragma once
 
@@ -26,6 +27,7 @@ public:
 
     void watch(machine& m) {
         m.set_call_failed([this, &m](const pending_call& call) {
+            if (call.kind == fs_call::rename && call.name == "synced") return journal_lacks_name(m, call);
             if (call.kind != fs_call::sync_file && call.kind != fs_call::sync_directory) return;
             std::string path = m.disk().path_of(call.fd);
             if (!is_data_at_stake(m, path, *m.disk().inode_of(call.fd))) return;
@@ -46,7 +48,7 @@ public:
         });
         for (const failed_sync& f : failed_)
             if (goes_on(f))
-                w.fail(exit_class::correctness, node_name(f.who->node) + " goes on after a failed sync of " + f.path);
+                w.fail(exit_class::correctness, node_name(f.who->node) + " goes on after a failed sync or rename of " + f.path);
     }
 
 private:
@@ -59,6 +61,12 @@ private:
         std::weak_ptr<disk_inode> journal{};
         std::size_t journal_bytes = 0;  ///< 0: the sync was of another file
     };
+
+    void journal_lacks_name(machine& m, const pending_call& rename) {
+        const std::string path = m.disk().path_of(rename.fd) + "/synced.new";
+        if (const inode_ptr made = m.disk().find(path); made && !made->content.empty())
+            failed_.push_back({&m, m.system()->who, path, world_.now(), m.jobs().stalled, made, made->content.size()});
+    }
 
     /// The fault `root-gone` renames the replicated directory, and so moves a state directory that is inside it.
     static std::string state_path(const std::string& usual, const std::string& synced_path) {
