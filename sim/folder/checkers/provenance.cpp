@@ -395,8 +395,9 @@ std::string provenance::unfounded_change(watched_node& author, const folder::com
     if (change.empty() && before.entries_digest() != tree_.entries_digest())
         books.spend(pasts_[command.entry].contents);
 
-    if (change.empty() || !has_changed(before, tree_, is_visible) || tidies_conflict(author, command, before))
-        return {};
+    // A move without effect would have undone another node's move, if that had come just before it.
+    const bool is_idle = command.what != move && !has_changed(before, tree_, is_visible);
+    if (change.empty() || is_idle || tidies_conflict(author, command, before)) return {};
     return command.what == create && author.late_moves.erase(command.path) != 0 ? "" : change;
 }
 

@@ -185,7 +185,7 @@ bool open_edits::allows(const std::string& path, const item& found) const {
     static const past untouched{std::vector<item>(1)};
     const past& of = paths_.contains(path) ? paths_.at(path) : untouched;
     if (of.has(found)) return true;
-    // Excuse: "An intact file that changed around a boot can look torn too, and so become a conflict copy."
+    // Excuse: "If you have opened its directory meanwhile, the cluster's version stays private"
     if (is_kept_private(path, found)) return true;
     // Excuse: "A save that the crash interrupted is replicated as it is."
     if (has_remained && of.has(item{}) && (is_torn(found) || found.bytes.empty())) return true;
