@@ -48,7 +48,8 @@ public:
         });
         for (const failed_sync& f : failed_)
             if (goes_on(f))
-                w.fail(exit_class::correctness, node_name(f.who->node) + " goes on after a failed sync or rename of " + f.path);
+                w.fail(exit_class::correctness,
+                       node_name(f.who->node) + " goes on after a failed sync or rename of " + f.path);
     }
 
 private:
