@@ -99,6 +99,7 @@ public:
     virtual void found_damage(const local_record& good) = 0;
     /// Call when further files have become local_record::unverified.
     virtual void check_unverified() = 0;
+    /// A learner that is being removed does not count. It may be lost, and its removal waits for every content.
     virtual bool reaches_all_members() const = 0;
 
 protected:

@@ -197,8 +197,10 @@ public:
         node_.turn_soon();
     }
     bool reaches_all_members() const override {
-        return std::ranges::all_of(node_.newest_members().members, [this](const auto& m) {
-            return m.second.kind != member_kind::data || node_.is_connected(m.first);
+        const raft::configuration& all = node_.newest_members();
+        return std::ranges::all_of(all.members, [&](const auto& m) {
+            const bool awaits_drop = m.second.goal == raft::member_goal::gone && !all.is_voter(m.first);
+            return m.second.kind != member_kind::data || awaits_drop || node_.is_connected(m.first);
         });
     }
 
