@@ -168,6 +168,25 @@ TEST_CASE("a query waits as long as its peer sends, unless a later query was ans
     CHECK(again == q[0].chunks);
 }
 
+TEST_CASE("a query expires while its peer sends, if a later query of another plan was answered") {
+    pull_plan plan, other;
+    plan.reachable(one);
+    other.reachable(one);
+    plan.want(chunk(1), one);
+    REQUIRE(plan.take_queries(start).size() == 1);
+    other.want(chunk(2), one);
+    const auto answered = other.take_queries(start + 1s);
+    plan.want(chunk(3), one);
+    REQUIRE(plan.take_queries(start + 1s).size() == 1);
+    plan.overtaken(one, other.asked_at(answered.at(0).id));
+    std::vector<chunk_ref> again;
+    for (time_point now = start + 2s; now < start + 15s; now += 1s) {
+        plan.measured(one, 100ms, now);
+        for (const auto& repeated : plan.take_queries(now)) again.append_range(repeated.chunks);
+    }
+    CHECK(again == std::vector{chunk(1)});
+}
+
 TEST_CASE("a slow peer gets more time for its answers") {
     pull_plan plan;
     plan.reachable(one);

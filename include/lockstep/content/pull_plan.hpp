@@ -123,6 +123,19 @@ public:
         at->second.window.set_round_trip(round_trip);
         progressed(at->second, arriving_at);
     }
+    /// When an unanswered query was sent; time_point{} for any other id.
+    time_point asked_at(std::uint64_t id) const {
+        const auto at = queries_.find(id);
+        return at == queries_.end() ? time_point{} : at->second.request.at;
+    }
+    /// Call when the peer answers a query that another plan has sent at `sent_at`. This plan's earlier queries are then
+    /// probably lost, and must expire although data keep arriving.
+    void overtaken(node_id peer, time_point sent_at) {
+        const auto at = peers_.find(peer);
+        if (at == peers_.end()) return;
+        for (const std::uint64_t id : at->second.queries)
+            if (asked_at(id) < sent_at) at->second.newest_answered = std::max(at->second.newest_answered, id);
+    }
     /// Tells who this node is, and who leads, if anybody. The choice of a relay depends on that.
     void set_members(node_id self, node_id leader) noexcept {
         self_ = self;
@@ -263,7 +276,7 @@ private:
         duration timeout{};  ///< about twice the recent pauses between its answers; used if above answer_within
         time_point answered_at{};
         bool is_silent = false;             ///< a query has expired since its last answer
-        std::uint64_t newest_answered = 0;  ///< id of a query
+        std::uint64_t newest_answered = 0;  ///< id of a query that was answered or overtaken
         relay_wait relayed;                 ///< for the chunks whose source this peer is
     };
     struct sent_query {

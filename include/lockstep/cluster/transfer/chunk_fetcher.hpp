@@ -167,6 +167,8 @@ public:
             }));
     }
 
+    time_point asked_at(const chunk_answer& a) const { return plan_.asked_at(a.id); }
+    void overtaken(node_id peer, time_point sent_at) { plan_.overtaken(peer, sent_at); }
     bool has_silent_peer() const { return plan_.has_silent_peer(); }
     void reachable(node_id peer) { plan_.reachable(peer); }
     void unreachable(node_id peer) { plan_.unreachable(peer); }

@@ -87,6 +87,8 @@ public:
     }
     time_point deadline() const { return requests_.empty() ? never : plan_.deadline(); }
 
+    time_point asked_at(const chunk_answer& a) const { return plan_.asked_at(a.id & ~chunk_query::unstored); }
+    void overtaken(node_id peer, time_point sent_at) { plan_.overtaken(peer, sent_at); }
     bool has_silent_peer() const { return plan_.has_silent_peer(); }
     void reachable(node_id peer) { plan_.reachable(peer); }
     void unreachable(node_id peer) { plan_.unreachable(peer); }

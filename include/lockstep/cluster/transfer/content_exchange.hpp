@@ -181,8 +181,13 @@ public:
 
     void handle(node_id from, const chunk_query& q) { server_.handle(from, q); }
     void handle(node_id from, const chunk_answer& a) {
-        if ((a.id & chunk_query::unstored) != 0) gatherer_.handle(from, a);
-        else fetcher_.handle(from, a);
+        if ((a.id & chunk_query::unstored) != 0) {
+            fetcher_.overtaken(from, gatherer_.asked_at(a));
+            gatherer_.handle(from, a);
+        } else {
+            gatherer_.overtaken(from, fetcher_.asked_at(a));
+            fetcher_.handle(from, a);
+        }
     }
     void handle(node_id from, const prepare_query& q) { preparer_.handle(from, q); }
     void handle(node_id from, const prepare_answer& a) { preparer_.handle(from, a); }
