@@ -180,8 +180,11 @@ private:
         // New ACLs bring their mode along, whose credit an earlier command may have spent.
         const bool comes_along =
             (command_.changes.sets & acls_part) != 0 && credits_.modes_at(command_.path, 0).contains(command_.mode);
-        const bool is_founded =
-            (old && old->mode == command_.mode) || comes_along || narrows_first() || keeps_private() || ends_privacy();
+        // A conflict copy follows a chmod that has closed the saved file, and whose credit the winner has spent.
+        const bool closes_copy = subject_.is_own_copy && old && (command_.mode & ~old->mode) == 0 &&
+                                 command_.what == folder::operation::write;
+        const bool is_founded = (old && old->mode == command_.mode) || comes_along || closes_copy || narrows_first() ||
+                                keeps_private() || ends_privacy();
         return is_founded ? "" : "a change of the mode";
     }
     /// A save brings back the mode of a file that was kept private until then.
