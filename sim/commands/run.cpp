@@ -172,6 +172,7 @@ int run_one(const run_request& r, const scenario& s, const std::string& command)
     }
     if (r.probes) std::printf("%s", probes_of(all).c_str());
     if (!passed && r.shrink) return shrink(r, s, result), all.worst();
+    if (r.shrink && !r.json) std::printf("The run has passed, so there is nothing to shrink or save.\n");
     const int traced = trace(r, s, command);
     return passed ? traced : all.worst();
 }
