@@ -467,7 +467,8 @@ private:
         folders_.started(id);
         inspector_.started(id);
         losses_.at(id).started();
-        if (!faults_->atlas().is_damaged(id) && !members().is_lost(id)) remembered_.starts(m);
+        // Excuse: "A disk damages the last write of the node's log or journal"
+        if (!losses_.at(id).is_hit() && !members().is_lost(id)) remembered_.starts(m);
         if (losses_.at(id).lacks_records()) starts_without_records(id);
         const auto tell = [this, &m, who = s.who](const report& r) {
             standings_.forget(m.id());

@@ -30,6 +30,7 @@ public:
         hit_files_.emplace_back(bytes.file);
         if (bytes.kind == kept_kind::journal) lose_records();
         if (bytes.kind != kept_kind::chunks) return;
+        has_damaged_chunks_ = true;
         if (bytes.name.starts_with("contents/")) {
             for (const content_hash& chunk : chunks_of(bytes.file->content, cuts_)) chunks_.insert(chunk);
             return;
@@ -44,7 +45,10 @@ public:
         if (!hit_files_.empty()) damage_ = damage::lasting;  // a backup may have copied the damage
     }
     /// Call after replaced() if the new state is empty.
-    void wiped() noexcept { damage_ = damage::none; }
+    void wiped() noexcept {
+        damage_ = damage::none;
+        has_damaged_chunks_ = false;
+    }
     /// The log loses its last write, which ends at `last`, and with it the small contents in there.
     void lose_entries(log_index last) { replaced_at_ = std::max(replaced_at_, last); }
     /// The records of the node's files are missing, or describe other files.
@@ -89,7 +93,7 @@ public:
     /// The contents up to this index may have gone with an earlier state.
     log_index replaced_at() const noexcept { return replaced_at_; }
     bool is_damaged(const content_hash& chunk) const { return chunks_.contains(chunk); }
-    bool has_damaged_chunks() const noexcept { return !chunks_.empty(); }
+    bool has_damaged_chunks() const noexcept { return has_damaged_chunks_ && !chunks_.empty(); }
 
 private:
     enum class records : std::uint8_t { whole, lost, being_rebuilt };
@@ -126,6 +130,7 @@ private:
     content::chunking cuts_;
     std::map<std::uint64_t, std::vector<byte_range>> hits_;  ///< by the serial number of the pack
     std::set<content_hash> chunks_;
+    bool has_damaged_chunks_ = false;  ///< in the present state
     log_index replaced_at_;
     records records_ = records::whole;
     time_point old_files_until_{};

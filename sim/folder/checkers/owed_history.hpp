@@ -45,7 +45,7 @@ public:
         const bool is_replaced = std::exchange(own.wipes, own.box->counts().wiped) != own.box->counts().wiped;
         // Excuse: "A disk that is full, damaged or replaced can cost a node its old versions."
         if (is_replaced || own.may_lack_records) own.durable = {};
-        // Excuse: "A node that crashes and then needs a snapshot has a gap in its history, which can include its last edits."
+        // Excuse: "A node that crashes and then needs a snapshot has a gap in its history, which can include its last edits"
         own.recorded.erase(own.recorded.upper_bound(own.durable), own.recorded.end());
         const inode_ptr file = own.box->disk().find(own.box->options().state + "/history/gap");
         if (const auto gap = file ? history::segment::open(file->content) : std::nullopt; gap && gap->head().gap_from)

@@ -301,7 +301,7 @@ bool is_visible(const folder::entry* old, const folder::entry* now) {
 
 bool is_harm(const folder::entry* old, const folder::entry* now) {
     if (!old) return false;
-    if (!now) return old->type != folder::entry_type::directory;
+    if (!now) return true;
     return now->hash != old->hash || folder::wider_bits(now->mode, old->mode) != 0 || now->metadata != old->metadata;
 }
 
@@ -373,6 +373,7 @@ void provenance::applied(log_index index, const folder::command& command, const 
     const std::string change = author ? unfounded_change(*author, command, before) : "an edit";
     if (author) remember(*author, command, before);
     // Excuse: "If a node crashes again while it is recovering from a crash, it may leave something extra"
+    // Excuse: "It may also repeat a `chmod` that shut people out."
     const bool is_harmless = command.what == folder::operation::move || !has_changed(before, after, is_harm);
     if (change.empty() || (author && tuned_.overlapping_faults && is_harmless)) return;
     const std::string kind = "committed " + change + " that none of its users made";

@@ -140,6 +140,7 @@ private:
     void note_damage(const node_status& s, const folder::tree& committed) {
         const std::uint64_t failed_calls = machine_.counts().failed_calls;
         const bool has_failed = std::exchange(failed_calls_, failed_calls) != failed_calls;
+        // Excuse: "A node can lack contents after its disk was full, damaged, wiped or restored"
         if (has_failed || cluster_.losses.at(id_).has_damaged_chunks()) answers_.disk_failed();
         if (s.polling || s.rescans != 0) answers_.events_lost();
         answers_.counted(s.damages_found, committed);
