@@ -101,6 +101,7 @@ public:
         for (auto& [group, checkers] : groups_) {
             checkers.bytes.damage().recovered(process_began_at_);
             const group_remains left = remains_of(group, log);
+            if (checkers.bytes.is_damaged() && !left.log) checkers.erasure.log_destroyed();
             checkers.erasure.check(left);
             if (!checkers.erasure.is_whole(left)) continue;
             const recovered_log found = log.describe(group);

@@ -30,7 +30,13 @@ public:
         phase_ = phase::replaced;
         has_log_ = false;
     }
-    void write_acknowledged() noexcept { has_log_ = true; }
+    void write_acknowledged() noexcept {
+        has_log_ = true;
+        is_log_destroyed_ = false;
+    }
+    /// The host has started, and damage has left no record of the group. That lasts until the group writes again.
+    // Excuse: "Damage to the log of a host can cost a group all its records there."
+    void log_destroyed() noexcept { is_log_destroyed_ = true; }
     void erasure_begins() noexcept {
         if (phase_ == phase::stored) phase_ = phase::erasing;
     }
@@ -46,7 +52,8 @@ public:
         world_.judged(checker_id::erased_groups);
         if (phase_ == phase::erased && left.log) wrong("was erased, but is in the log");
         if (phase_ == phase::erased && (left.directory || left.renamed_directory)) wrong("was erased, but has files");
-        if (has_log_ && left.directory && !left.log) wrong("has lost its log, but kept its directory");
+        if (has_log_ && !is_log_destroyed_ && left.directory && !left.log)
+            wrong("has lost its log, but kept its directory");
         if (left.log && !left.directory && !left.renamed_directory) wrong("has lost its directory, but kept its log");
     }
     /// The host would let a member start. Its next start would complete an erasure, and so take that member's log.
@@ -71,6 +78,7 @@ private:
     group_place place_;
     phase phase_ = phase::stored;
     bool has_log_ = false;
+    bool is_log_destroyed_ = false;
 };
 
 }  // namespace lockstep::sim

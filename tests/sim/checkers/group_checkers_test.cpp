@@ -80,6 +80,13 @@ TEST_CASE_METHOD(checked_group, "an erasure must be whole, and must last") {
         group.listed(no_node);
     }
     SECTION("only the directory") { group.check({.directory = true}); }
+    SECTION("only the directory, once a destroyed log was written again") {
+        group.log_destroyed();
+        group.check({.directory = true});
+        REQUIRE(checker().empty());
+        group.write_acknowledged();
+        group.check({.directory = true});
+    }
     SECTION("only the log") { group.check({.log = true}); }
     SECTION("a return") {
         group.erasure_succeeded({});
