@@ -74,11 +74,7 @@ public:
         if (move.path.empty() && move.expected && local.has_children(move.entry)) return bring_back_to_top(move);
         std::vector<entry_id> ids = parents_first(move.entry);
         if (std::ranges::any_of(ids, is_busy)) return {.must_wait = true};
-        // A directory that contains an unreplicated file, such as a socket, cannot be removed and rebuilt elsewhere. So
-        // report the move as failed.
-        const auto left = tracker_.skipped().lower_bound(move.path + "/");
-        if (!move.path.empty() && left != tracker_.skipped().end() && sync::lies_in(left->first, move.path))
-            return {.error = errc::cross_device};
+        if (!move.path.empty() && holds_obstacle(move.path)) return {.error = errc::cross_device};
         drop_staying(ids);
         if (ids.empty()) return {.steps = {sync::forgetting(move.entry)}, .only_ignored_left = true};
         std::vector<sync::disk_action> actions;
@@ -127,6 +123,16 @@ public:
     }
 
 private:
+    /// Whether the directory contains an unreplicated file, such as a socket, so that it cannot be removed and rebuilt
+    /// elsewhere. Ignored and withheld files are no obstacle, since they stay behind.
+    bool holds_obstacle(const std::string& path) const {
+        const auto& skipped = tracker_.skipped();
+        for (auto at = skipped.lower_bound(path + "/"); at != skipped.end() && sync::lies_in(at->first, path); ++at)
+            if (at->second != sync::skip_reason::withheld && at->second != sync::skip_reason::ignored_in_the_way)
+                return true;
+        return false;
+    }
+
     std::vector<entry_id> parents_first(entry_id top) const {
         std::vector<entry_id> ids{top};
         for (std::size_t i = 0; i < ids.size(); ++i)
