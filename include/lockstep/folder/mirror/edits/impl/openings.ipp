@@ -25,6 +25,14 @@ struct proposed_places {
         if (record && delayed.contains(id)) record->where = delayed.place(id);
         return record;
     }
+
+    /// Whether the cluster would refuse the move of `moved` now, since it still has the new parent below that directory.
+    bool would_move_into_itself(const local_record& moved) const {
+        known_record above = find(moved.where.parent);
+        for (std::size_t depth = 0; above && depth <= folder::depth_max; ++depth, above = find(above->where.parent))
+            if (above->id == moved.id) return true;
+        return false;
+    }
 };
 
 inline bool has_empty_mask(const file_metadata& value) {
@@ -221,6 +229,8 @@ LOCKSTEP_DECL bool edit_tracker::waits_for_closing(const finding& found, const f
             scan_when_decided(above->id, found.path, generation);
             return true;
         }
+        // A refused move would count as made, and wider rights would follow it. Until the move, this is a late edit.
+        if (detail::proposed_places{local_, delayed_}.would_move_into_itself(*above)) continue;
         // Under a temporary name, the directory can still wait for its files.
         propose_delayed({above->id, /*is_last=*/false, generation});
     }
