@@ -164,6 +164,10 @@ public:
         contents_.is_name_taken = [this] { return is_name_taken(); };
         add_onlooker(contents_);
         secrets_.may_lack_own_edits = [this](node_id id) { return may_lack_own_edits(id); };
+        stand_ins_.lags_at = [this](node_id id, const std::string& path) {
+            return running(id) &&
+                   std::ranges::contains(running(id)->status().unwritable.first, path, &skipped_path::path);
+        };
         add_checker(secrets_);
         add_checker(rollbacks_);
         add_checker(copies_);

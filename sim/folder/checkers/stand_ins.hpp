@@ -17,6 +17,8 @@
 #include <lockstep/folder/tree/tree.hpp>
 
 #include <algorithm>
+#include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -124,6 +126,9 @@ public:
     stand_ins(world& w, std::string root, const server_tunables& servers)
         : world_(w), root_(std::move(root)), servers_(servers) {}
 
+    /// Whether a node has failed to write a path. Its user's edit there then competes with the committed one.
+    std::function<bool(node_id, const std::string&)> lags_at = [](node_id, const std::string&) { return false; };
+
     /// Call for each machine when its user starts. `disk` must outlive the run.
     void watch(node_id id, const sim_disk& disk, const std::vector<planned_edit>& edits) {
         if (servers_.edits_apart == duration::zero()) return;
@@ -159,11 +164,11 @@ public:
 private:
     void expect(node_id id, const sim_disk& disk, const edit_order& edit) {
         using enum edit_verb;
-        if (!disk.accounts.lacks_account) return;
+        if (!disk.accounts.lacks_account || lags_at(id, edit.path)) return;
         const auto untouched = [&](const std::string& path) -> std::optional<detail::rights_edit> {
             const inode_ptr inode = disk.find(root_ + "/" + path);
             const folder::entry* const e = entry_at(path);
-            if (!inode || !e) return std::nullopt;
+            if (!inode || !e || lags_at(id, path)) return std::nullopt;
             return detail::rights_edit{committed_rights(e->mode, *e->metadata), inode->rights(), inode->rights()};
         };
         std::vector<detail::rights_edit> meanings;
