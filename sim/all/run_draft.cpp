@@ -98,6 +98,10 @@ void run_draft::begin_checkpoints() {
     s_.founders = s_.tuned.machine_flaw = 0;
     const node_id away = any_node();
     for (duration at = 1s; at < s_.faulty; at += 4s) add_fault(s_, at, fault_kind::cut, away, 3s);
+    // An install has few calls among many, so faults that hit any call seldom hit it alone.
+    if (world_.fork("checkpoints").one_in(3))
+        add_fault(s_, 0s, fault_kind::fail_calls, away, s_.faulty).by =
+            static_cast<std::int64_t>(failing_calls::users_syncs);
 }
 
 void run_draft::begin_folder(std::uint64_t nodes) {

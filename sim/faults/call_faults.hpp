@@ -29,7 +29,7 @@ enum class failing_calls : std::uint8_t {
     // These are few calls, so they fail again and again, at each visit with the same odds.
     zeroings,         ///< writes of zeros, which erase the old bytes of a log's segment, with EIO
     history_lookups,  ///< like `lookups`, but only in the history
-    users_syncs,      ///< syncs of users' files, with EIO
+    users_syncs,      ///< syncs of users' files, or of those in a machine's new checkpoint, with EIO
     log_reads,        ///< reads of a log, with ENOMEM
     all_opens,        ///< each open fails with EMFILE, as in a process that has reached its limit
     history_syncs,    ///< each sync of the history's records fails with EIO

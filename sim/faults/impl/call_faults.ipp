@@ -206,7 +206,8 @@ LOCKSTEP_DECL std::optional<failing_calls> call_faults::fails_again(machine& m, 
     const auto is_of_log = [&] { return file().ends_with("/wal-.log"); };
     if (is_on(all_opens) && detail::opens(call.kind)) return all_opens;
     if (is_on(zeroings) && detail::writes_zeros(call) && is_of_log() && random_.one_in(2)) return changes;
-    if (is_on(users_syncs) && call.kind == fs_call::sync_file && file().empty() && random_.one_in(4)) return syncs;
+    const auto is_of_users = [&] { return file().empty() || file().contains("/store/.new/"); };
+    if (is_on(users_syncs) && call.kind == fs_call::sync_file && is_of_users() && random_.one_in(4)) return syncs;
     if (is_on(log_reads) && call.kind == fs_call::read && is_of_log() && random_.one_in(4)) return log_reads;
     return std::nullopt;
 }

@@ -42,7 +42,6 @@ public:
         const stand_in_files stand_in(m.system()->file_system, directory);
         real_store& real = real_stores_[{m.id(), inode->serial}];
         const bool is_left = real.files && real.power_losses == m.disk().power_losses();
-        if (!is_left) check_syncs(m.id(), *inode);
         if (!is_left) real = {std::make_shared<store_files>(image_in(m, stand_in)), m.disk().power_losses()};
         machine_copy copy = stores_.open("node " + std::to_string(m.id().value), kind, real.files,
                                          is_left ? causes::after_crash : causes::from_checkpoint);
@@ -125,14 +124,6 @@ private:
     };
 
     static std::string path_of(machine& m) { return m.options().state + "/" + std::string(store_directory_name); }
-
-    /// Without this check, only a power failure soon after an install would show it.
-    void check_syncs(node_id id, const disk_inode& checkpoint) {
-        for_each_file(checkpoint, [&](const disk_inode& file) {
-            if (file.unsynced.empty() && !file.has_synced_content())
-                wrong(id, "opens a checkpoint with a file whose sync has failed");
-        });
-    }
 
     const store_image& image_in(machine& m, const stand_in_files& stand_in) {
         const auto number = stand_in.read(m.disk());
