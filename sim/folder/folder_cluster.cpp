@@ -98,7 +98,7 @@ public:
         }
         faults_->disks().set_wiping([this](machine& m) { return wiping(m); });
         faults_->disks().set_losing_write(
-            [this](machine& m) { losses_.at(m.id()).lose_entries(record().log(m.id()).last()); });
+            [this](machine& m) { losses_.at(m.id()).lose_last_write(record().log(m.id()).last()); });
         watch_logs(state_path());
         trees_ = std::make_unique<trees_equal>(std::move(disks), root_path,
                                                what.tuned.coarse_disks == 0 ? 1 : what.tuned.stamp_grain.count());

@@ -40,7 +40,7 @@ public:
     }
     /// The state is wiped, or a backup replaces it. Neither its log nor the cluster's commits go beyond `last`.
     void replaced(log_index last) {
-        lose_entries(last);
+        replaced_at_ = std::max(replaced_at_, last);
         lose_records();
         if (!hit_files_.empty()) damage_ = damage::lasting;  // a backup may have copied the damage
     }
@@ -50,7 +50,10 @@ public:
         has_damaged_chunks_ = false;
     }
     /// The log loses its last write, which ends at `last`, and with it the small contents in there.
-    void lose_entries(log_index last) { replaced_at_ = std::max(replaced_at_, last); }
+    void lose_last_write(log_index last) {
+        replaced_at_ = std::max(replaced_at_, last);
+        damage_ = std::max(damage_, damage::fresh);
+    }
     /// The records of the node's files are missing, or describe other files.
     void lose_records() {
         records_ = records::lost;
