@@ -16,13 +16,19 @@
 namespace lockstep::sim {
 namespace {
 
+/// A user's chmod names no version of its place.
+bool is_nodes_chmod(const folder::command& c) {
+    return c.what == folder::operation::set_attributes && !c.sets_mtime && c.placement_base != folder::version{};
+}
+
 /// Matches one command with the credits of its node.
 class audit {
 public:
     struct subject {
         /// The command's node has made this conflict copy, so its user's file may have any other path.
         bool is_own_copy = false;
-        bool has_stand_ins = false;  ///< its rights, or those above it, name an account that some machine lacks
+        bool is_kept_private = false;  ///< by the command's node, until a save follows
+        bool has_stand_ins = false;    ///< its rights, or those above it, name an account that some machine lacks
     };
 
     audit(edit_credits& credits, const folder::command& command, const folder::tree& before, const folder::tree& after,
@@ -187,11 +193,11 @@ private:
                                 keeps_private() || ends_privacy();
         return is_founded ? "" : "a change of the mode";
     }
-    /// A save brings back the mode of a file that was kept private until then.
+    /// A save brings back the mode of a file that was kept private until then. If the save is lost, the mode comes alone.
     bool ends_privacy() const {
         const folder::entry* const old = before_.find(command_.entry);
-        return command_.what == folder::operation::write && old && (old->mode & 0007) == 0 &&
-               (old->mode & ~command_.mode) == 0 &&
+        return (command_.what == folder::operation::write || subject_.is_kept_private) && old &&
+               (old->mode & 0007) == 0 && (old->mode & ~command_.mode) == 0 &&
                credits_.modes_at(command_.path, first_call()).contains(command_.mode);
     }
     /// A save loses the rights of group and others if its place is no longer as its author saw it. So does the winner of
@@ -199,9 +205,8 @@ private:
     // Excuse: "Opening a directory publishes no save that was made while it was closed and reaches the cluster later."
     bool keeps_private() const {
         if (is_directory() || (command_.mode & 0007) != 0) return false;
-        // The winner may have moved or gone since. A user's chmod names no version of its place.
-        if (command_.what == folder::operation::set_attributes)
-            return !command_.sets_mtime && command_.placement_base != folder::version{};
+        // The winner may have moved or gone since.
+        if (command_.what == folder::operation::set_attributes) return is_nodes_chmod(command_);
         const folder::entry* const old = before_.find(command_.entry);
         if (!old) return false;
         const std::string path = *before_.path_of(old->id);
@@ -392,7 +397,10 @@ std::string provenance::unfounded_change(watched_node& author, const folder::com
     if (command.what == remove && destroyed_.erase(command.path) != 0) return {};
 
     const bool is_own_copy = author.copies.contains(command.entry) || has_mark_of(id, command.path);
-    audit books(author.credits, command, before, tree_, {.is_own_copy = is_own_copy, .has_stand_ins = has_stand_ins});
+    audit books(author.credits, command, before, tree_,
+                {.is_own_copy = is_own_copy,
+                 .is_kept_private = pasts_[command.entry].closed_by == id,
+                 .has_stand_ins = has_stand_ins});
     std::string change = books.unfounded_change();
     if (change.empty()) change = books.unfounded_metadata();
     if (change.empty() && books.opens_directory(directories_)) change = "an opening of a new directory";
@@ -432,6 +440,8 @@ void provenance::remember(watched_node& author, const folder::command& command, 
         if (!now) return;
         if (now->type == folder::entry_type::directory) directories_[id] = *now;
         pasts_[id].contents.insert(edit_history::key(now->hash));
+        if (old && old->mode != now->mode)
+            pasts_[id].closed_by = is_nodes_chmod(command) ? command.session.node : no_node;
         if (tuned_.servers.has_stand_ins() && names_missing_account(*now->metadata))
             pasts_[id].had_missing_account = true;
         const bool has_new_name = !old || old->where.name != now->where.name;

@@ -55,6 +55,7 @@ private:
     struct entry_past {
         std::set<std::uint64_t> contents;  ///< all that it has had
         bool had_missing_account = false;
+        node_id closed_by;  ///< the node, if not a user, has given it its mode
     };
 
     /// Names the change that no user made, or returns an empty string. Uses up the calls that explain the command.
