@@ -246,7 +246,7 @@ private:
                     piece.key_in(committed_rights(0, *folder::edited(command_.metadata, old->mode))) ==
                         piece.key_in(committed_rights(0, *old->metadata)));
         return !is_named && command_.what == folder::operation::write &&
-               credits_.find(command_.path, aspect::arrival, type());
+               credits_.find(subject_.is_own_copy ? known_paths::any_path : command_.path, aspect::arrival, type());
     }
 
     bool claim(aspect what, std::uint64_t value, std::optional<std::uint64_t> of_content = {}) {
