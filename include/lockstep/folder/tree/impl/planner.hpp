@@ -472,11 +472,12 @@ private:
         move_to(there, free_place_in(returns ? parent : root_entry, there), there.placement_version);
         unfinished_.insert(id);
     }
+    /// Never the entry's own name: that may look free and yet be refused, as `a` beside `A` on a disk that ignores case.
     placement free_place_in(entry_id parent, const local_entry& e) const {
-        placement where{parent, e.where.name};
-        for (std::uint64_t n = 0; (parent == root_entry && where.name == reserved_name) || disk_.child(where); ++n)
-            where.name = conflict_name(e.where.name, e.id.session.node, e.placement_version, n);
-        return where;
+        for (std::uint64_t n = 0;; ++n) {
+            placement where{parent, conflict_name(e.where.name, e.id.session.node, e.placement_version, n)};
+            if (!disk_.child(where)) return where;
+        }
     }
     bool is_directory(entry_id id) const {
         const local_entry* there = disk_.find(id);
