@@ -472,8 +472,9 @@ private:
         move_to(there, free_place_in(returns ? parent : root_entry, there), there.placement_version);
         unfinished_.insert(id);
     }
-    /// Never the entry's own name: that may look free and yet be refused, as `a` beside `A` on a disk that ignores case.
+    /// In another directory, the entry's name may look free and yet be refused, as `a` beside `A` on a disk that ignores case.
     placement free_place_in(entry_id parent, const local_entry& e) const {
+        if (parent == e.where.parent && !disk_.child(e.where)) return e.where;
         for (std::uint64_t n = 0;; ++n) {
             placement where{parent, conflict_name(e.where.name, e.id.session.node, e.placement_version, n)};
             if (!disk_.child(where)) return where;
