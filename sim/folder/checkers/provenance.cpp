@@ -72,7 +72,8 @@ public:
                 if (is_named_parent || first_name(old.where.name) == first_name(path)) modes.insert(old.mode);
             }
             const auto is_wider = [e](std::uint32_t mode) {
-                return folder::detail::wider_for_others(e->mode, mode) != 0;
+                const std::uint32_t idle_bits = (e->mode & 0022) == 0 ? 01000 : 0;  // sticky restricts only writers
+                return (folder::detail::wider_for_others(e->mode, mode) & ~idle_bits) != 0;
             };
             if (std::ranges::all_of(modes, is_wider)) return true;
         }
