@@ -82,7 +82,8 @@ public:
             std::set<std::string> originals;
             for (const entry_id id : named)
                 for (const auto& [path, since] : files_.at(id).paths)
-                    originals.insert(folder::without_conflict_marks(path));
+                    for (const bool was_hidden : {false, true})
+                        originals.insert(folder::without_conflict_marks(path, was_hidden));
             for (const auto& [id, history] : files_)
                 for (const auto& [path, since] : history.paths)
                     if (since <= known && folder::conflict_mark_of(path) && is_covered_by(originals, path))
