@@ -6,6 +6,7 @@
 #include <lockstep/folder/mirror/barrier/edit_flushes.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/large/large_file_reader.hpp>
+#include <lockstep/folder/tree/late_edits.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -23,8 +24,8 @@ class unsent_saves {
 public:
     unsent_saves(Context& context, const large_file_reader<Context>& large) : context_(context), large_(large) {}
 
-    /// Saves that are found after the first call for the directory do not count, or a file that is saved all the time
-    /// would keep it closed.
+    /// Saves that are found after the first call for the directory count only once they are proposed, or a file that is
+    /// saved all the time would keep it closed.
     bool lie_below(entry_id directory) {
         const std::optional<std::uint64_t> oldest = oldest_generation(directory);
         if (oldest && !last_generations_.contains(directory)) last_generations_[directory] = context_.generation++;
@@ -48,8 +49,11 @@ private:
         entry_id elsewhere = root_entry;  // the proposals come in runs with one parent
         for (const auto& [sequence, proposal] : context_.tracker.proposals()) {
             const entry_id parent = proposal.command.where.parent;
-            if (parent == elsewhere || (oldest && *oldest <= proposal.generation)) continue;
-            if (sync::lies_in(local_.path_of(parent).value_or(""), *path)) oldest = proposal.generation;
+            // The cluster keeps such an edit private, however late it was found.
+            const std::uint64_t generation =
+                folder::detail::is_in_closed_place(proposal.command) ? 0 : proposal.generation;
+            if (parent == elsewhere || (oldest && *oldest <= generation)) continue;
+            if (sync::lies_in(local_.path_of(parent).value_or(""), *path)) oldest = generation;
             else elsewhere = parent;
         }
         return oldest;
