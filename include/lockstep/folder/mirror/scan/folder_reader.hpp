@@ -66,6 +66,7 @@ public:
     /// Queues scans of the paths that the watcher reported.
     void hinted(const std::vector<hint>& hints) {
         damage_.hinted(hints);
+        unstamped_.follow_renames(hints, context_.generation);
         for (const auto& h : hints) {
             if (h.what != hint::kind::everything)
                 list_later(h.what == hint::kind::directory ? h.path : sync::split_path(h.path).parent);

@@ -2,6 +2,7 @@
 // timestamps can miss a write, a close ends the trust in them, and the file is read. Does no I/O.
 #pragma once
 
+#include <lockstep/concepts/watcher.hpp>
 #include <lockstep/folder/mirror/edits/edit_tracker.hpp>
 #include <lockstep/folder/mirror/local/volumes.hpp>
 #include <lockstep/folder/mirror/scan/scan_queue.hpp>
@@ -12,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sync::detail {
 
@@ -37,6 +39,23 @@ public:
         if (writes_at(path) == mapped_writes::stamped && !(known && known->maybe_open)) return;
         if (closes_.size() == closes_max) return closes_missed(generation);
         closes_.try_emplace(path, close{known ? known->id : root_entry, generation});
+    }
+    /// Call with each batch of hints. If this node moves a file just after its close, the hint names a path that the
+    /// local tree no longer has. So such a close follows the renames. A reported write needs no help: it has a stamp.
+    void follow_renames(const std::vector<hint>& hints, std::uint64_t generation) {
+        std::vector<std::pair<std::string, std::string>> renames;
+        for (const hint& h : hints)
+            for (const std::string& from : h.came_from) renames.emplace_back(from, h.path);
+        if (renames.empty()) return;
+        for (const hint& h : hints) {
+            if (!h.closed_write || h.written || writes_at(h.path) == mapped_writes::stamped) continue;
+            std::string path = h.path;
+            for (const auto& [from, to] : renames) {
+                if (!lies_in(path, from) || local_.find_path(path)) continue;
+                path.replace(0, from.size(), to);
+                if (local_.find_path(path)) closed(path, generation);
+            }
+        }
     }
     /// Call if events were lost. All files in memory are read again.
     void closes_missed(std::uint64_t generation) { missed_in_ = std::min(missed_in_.value_or(generation), generation); }
