@@ -27,9 +27,14 @@ public:
         const std::pair file(command.session.node, command.entry);
         if (command.what == folder::operation::write && after.find(fresh)) copy_of_[file] = fresh;
         if (command.what == folder::operation::remove && copy_of_.contains(file)) removed_.insert(copy_of_.at(file));
-        diff(std::exchange(tree_, after), after, [&](entry_id id, const folder::entry*, const folder::entry* now) {
-            if (now && !folder::conflict_mark_of(now->where.name))
-                versions_.try_emplace({*after.path_of(id), now->hash}, id);
+        const folder::tree before = std::exchange(tree_, after);
+        diff(before, after, [&](entry_id id, const folder::entry*, const folder::entry* now) {
+            if (!now) return;
+            const std::string path = *after.path_of(id), original = folder::without_conflict_marks(path);
+            if (!folder::conflict_mark_of(now->where.name)) versions_.emplace(path, now->hash);
+            // A file that has had the name until this command pushed it aside is no old version.
+            else if (has(before, original, now->hash) && !has(after, original, now->hash))
+                versions_.erase({original, now->hash});
         });
     }
 
@@ -40,13 +45,9 @@ public:
             if (!mark) return;
             w.judged(checker_id::single_copies);
             const std::string path = *tree_.path_of(e.id), original = folder::without_conflict_marks(path);
-            // A node's new file may have the name until its conflict is settled.
-            const auto version = versions_.find({original, e.hash});
-            const bool is_old =
-                version != versions_.end() && (version->second != e.id || e.id.session.node != mark->node);
             if (!copied.emplace(mark->node, original).second)
                 w.fail(exit_class::correctness, path + " is the second conflict copy of its node", "a second copy");
-            else if (is_old)
+            else if (versions_.contains({original, e.hash}))
                 w.fail(exit_class::correctness, path + " is only an old version of its file", "a needless copy");
             else if (removed_.contains(e.id))
                 w.fail(exit_class::correctness, path + " is a save that its user has removed", "a removed copy");
@@ -54,11 +55,16 @@ public:
     }
 
 private:
+    static bool has(const folder::tree& in, const std::string& path, const content_hash& content) {
+        const auto id = in.resolve(path);
+        return id && in.find(*id) && in.find(*id)->hash == content;
+    }
+
     log_index judged_;
-    folder::tree tree_;                                                  ///< at `judged_`
-    std::map<std::pair<std::string, content_hash>, entry_id> versions_;  ///< with the first entry that had each
-    std::map<std::pair<node_id, entry_id>, entry_id> copy_of_;           ///< by the node and the file that it has saved
-    std::set<entry_id> removed_;  ///< copies whose node has then removed that file
+    folder::tree tree_;  ///< at `judged_`
+    std::set<std::pair<std::string, content_hash>> versions_;
+    std::map<std::pair<node_id, entry_id>, entry_id> copy_of_;  ///< by the node and the file that it has saved
+    std::set<entry_id> removed_;                                ///< copies whose node has then removed that file
 };
 
 }  // namespace lockstep::sim
