@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 
 namespace lockstep::sync {
 
@@ -58,12 +59,21 @@ private:
         return false;
     }
 
+    /// A held entry is not on the disk, and the path of a blocked one has a file that the cluster has never had. But what
+    /// this node cannot read may still be the old version, and others may be able to read it.
+    bool is_out_of_sight(entry_id id, std::uint32_t mode) const {
+        if (tracker_.held().contains(id)) return true;
+        const auto blocked = tracker_.blocked().find(id);
+        if (blocked == tracker_.blocked().end()) return false;
+        const auto skipped = tracker_.skipped().find(blocked->second);
+        return skipped == tracker_.skipped().end() || skipped->second != skip_reason::unreadable || (mode & 0555) == 0;
+    }
+
     /// Whether the entry shows on this disk what an earlier edit has taken away.
     bool is_outdated(entry_id id) const {
         const auto since = behind_.since(id);
         const known_record here = since && *since <= until_ ? local_.find(id) : std::nullopt;
-        // A held entry is not on the disk, and the path of a blocked one has a file that the cluster has never had.
-        if (!here || tracker_.held().contains(id) || tracker_.blocked().contains(id)) return false;
+        if (!here || is_out_of_sight(id, here->mode)) return false;
         const folder::entry* const wanted = committed_.find(id);
         if (!wanted) return here->type != folder::entry_type::directory;
         if (wanted->where.parent != here->where.parent || wanted->hash != here->hash) return true;
