@@ -28,22 +28,25 @@ public:
     void applied(log_index index, const folder::command& command, const folder::tree& after) {
         if (index <= judged_) return;
         judged_ = index;
+        tree_ = after;
         std::erase_if(awaited_, [&](const new_file& f) {
             return f.id == command.entry || after.path_of(f.id) != f.path ||
-                   (command.what == folder::operation::set_attributes && waits_for_mode(f.id, after));
+                   (command.what == folder::operation::set_attributes && waits_for_mode(f.id));
         });
 
         const auto path = after.path_of(command.entry);
         const bool is_small_file = command.type == folder::entry_type::file && !command.chunked;
         if (command.what != folder::operation::create || !is_small_file || !path) return;
         const bool is_repeated = after.find(command.entry)->placement_version != index;
-        if (is_repeated || waits_for_mode(command.entry, after)) return;
+        if (is_repeated || waits_for_mode(command.entry)) return;
         const std::string top(path->contains('/') ? folder::split_first(*path).first : "");
         if (node_ != command.session.node) awaited_.push_back({command.entry, *path, top, command.hash});
     }
 
     void after_event(world&) override {
         if (!std::exchange(has_changed_, false)) return;
+        // A node that lags may only now have made a directory, with the mode that the cluster has since changed.
+        std::erase_if(awaited_, [this](const new_file& f) { return waits_for_mode(f.id); });
         for (new_file& file : std::exchange(awaited_, {})) {
             const inode_ptr there = disk_.find(root_ + "/" + file.path);
             if (!there || sha256(byte_view(there->content)) != file.hash) {
@@ -65,9 +68,9 @@ private:
         content_hash hash;
     };
 
-    bool waits_for_mode(entry_id file, const folder::tree& in) const {
-        for (auto* above = in.find(in.find(file)->where.parent); above; above = in.find(above->where.parent))
-            if (const inode_ptr there = disk_.find(root_ + "/" + *in.path_of(above->id)))
+    bool waits_for_mode(entry_id file) const {
+        for (auto* above = tree_.find(tree_.find(file)->where.parent); above; above = tree_.find(above->where.parent))
+            if (const inode_ptr there = disk_.find(root_ + "/" + *tree_.path_of(above->id)))
                 if ((there->mode & 01777) != above->mode) return true;
         return false;
     }
@@ -77,6 +80,7 @@ private:
     std::vector<new_file> awaited_;  ///< in the order of the log
     bool has_changed_ = false;
     log_index judged_;
+    folder::tree tree_;  ///< at `judged_`
 };
 
 }  // namespace lockstep::sim
