@@ -31,7 +31,8 @@ struct opening {
 
     std::vector<entry_id> unvisited{};  ///< the last one is next
     std::set<entry_id> moved_out{};     ///< entries that are visited because the cluster still has them below this one
-    time_point stalled_since = never;   ///< since when the next entry has only waited for another move
+    time_point stalled_since = never;   ///< since when the next entry has waited for another move
+    entry_id stalled_at{};              ///< the latest entry that has done so
     std::uint64_t next_sequence = 0;    ///< when the last entry was visited; 0 before that
     bool is_clear = false;              ///< all earlier edits are proposed, and a last scan looks at the entry itself
     /// The entry whose read is awaited, and its record's ctime when that wait began.

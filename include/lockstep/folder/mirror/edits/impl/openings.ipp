@@ -84,6 +84,7 @@ LOCKSTEP_DECL void edit_tracker::begin_opening(const finding& found, bool shuts_
 LOCKSTEP_DECL void edit_tracker::visit_anew(entry_id entry, opening& o) {
     o.unvisited = {entry};
     o.awaited = {};
+    o.stalled_at = {};
     o.moved_out.clear();
     o.is_clear = false;
     const bool is_directory = local_.find(entry)->type == folder::entry_type::directory;
@@ -390,13 +391,14 @@ LOCKSTEP_DECL bool edit_tracker::visit_next(entry_id top, opening& o, time_point
                                pending.of_listing(is_directory ? *path : split_path(*path).parent);
         if (closes_inside || is_unread || hides_edit(id, *path)) {
             sometimes(probe::opening_waited_for_edit, id != top || !is_directory);
-            o.stalled_since = never;
+            if (id != o.stalled_at) o.stalled_since = never;  // or each full scan would begin the limit anew
             if (std::exchange(o.awaited, id) != id) o.awaited_ctime_ns = record->disk.ctime_ns;
             return false;
         }
         // The other move may be one that waits for this opening in turn, so this wait alone has a limit.
         // An entry with a made-up name has lost its place to another, and its own move or removal is still to be found.
         if (postponed.for_move.contains(*path) || made_up_.contains(id) || (pending.is_searching && is_missing(id))) {
+            o.stalled_at = id;
             o.stalled_since = std::min(o.stalled_since, now);
             if (now - o.stalled_since < publication_wait::total_max) return false;
         }
