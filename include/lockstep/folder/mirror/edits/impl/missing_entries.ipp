@@ -157,6 +157,7 @@ LOCKSTEP_DECL void edit_tracker::adopt_mount_point(entry_id entry, const folder:
     if (committed.find(entry) || local_.has_children(entry)) return;
     local_record record = *local_.find(entry);
     record.disk = at->second.mount_point;
+    record.listed_ns = 0;  // that of the volume would make the mount point look like an older copy
     record.volume = 0;
     local_.put(record);
     end_hold(entry);
