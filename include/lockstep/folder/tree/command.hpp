@@ -49,6 +49,7 @@ struct command {
     std::string path;
     version content_base;    ///< the content version that the author saw; for write, remove and replace
     version placement_base;  ///< the placement version seen; for move, remove, replace and write (0: unknown)
+                             ///< For a new directory, that of a closed one which its author has moved from this name.
     entry_type type = entry_type::file;
     std::uint32_t mode = 0;
     std::int64_t mtime_ns = 0;

@@ -28,8 +28,16 @@ inline std::uint32_t mode_within(const parent_modes& way, const entry& file) {
     return mode;
 }
 
-/// Whether the command puts a content, or moves an entry, where its author keeps somebody from reaching it.
+/// Whether the command makes a directory at a name from which its author has moved a closed one. If the cluster has
+/// refused that move, the two are merged.
+inline bool succeeds_closed_directory(const command& c) {
+    return c.what == operation::create && c.type == entry_type::directory && c.placement_base != version{};
+}
+
+/// Whether the command puts a content, or moves an entry, where its author keeps somebody from reaching it, or may be
+/// merged with such a place.
 inline bool is_in_closed_place(const command& c) {
+    if (succeeds_closed_directory(c)) return true;
     const bool has_content = has_place(c.what) && c.type == entry_type::file && c.size != 0;
     return (has_content || c.what == operation::move) && std::ranges::any_of(c.parent_modes, is_closed);
 }
@@ -51,10 +59,20 @@ inline bool is_more_open(const command& c, const entry& placed, const tree& afte
     });
 }
 
+/// Narrows the mode of a new directory that would open the one whose name it was to take. Returns whether it has.
+inline bool keep_predecessor_closed(command& c, const outcome& out, const tree& before, const tree& after) {
+    const entry* const old = out.kind == outcome_kind::merged ? before.find(out.entry) : nullptr;
+    if (!old || old->placement_version != c.placement_base) return false;
+    const std::uint32_t gained_bits = wider_for_others(after.find(out.entry)->mode, old->mode);
+    c.mode ^= gained_bits;
+    return gained_bits != 0;
+}
+
 /// If `c` is a late edit, changes it so that it publishes nothing, and returns true. A file gets a narrower mode,
 /// and a move gets a base for which it is refused. `c` has turned `before` into `after`, with the outcome
 /// `out`. Precondition: is_in_closed_place(c).
 inline bool keep_private(command& c, const outcome& out, const tree& before, const tree& after) {
+    if (succeeds_closed_directory(c)) return keep_predecessor_closed(c, out, before, after);
     if (out.kind != outcome_kind::applied && out.kind != outcome_kind::conflict_copy) return false;
     const entry& placed = *after.find(out.entry);
     const entry* const old = before.find(out.entry);

@@ -236,6 +236,13 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
         command.path.clear();
         wait_for_directory(command.entry, found.path, generation);
     }
+    const folder::entry* const left = committed.find_at(command.where);
+    if (left && left->type == folder::entry_type::directory && command.type == left->type) {
+        // The move that frees this name may be refused. The leader then sees to it that the merge opens nothing.
+        const known_record moved = local_.find(left->id);
+        if (moved && (command.mode & ~(left->mode & moved->mode) & 0055u) != 0)
+            command.placement_base = left->placement_version;
+    }
     local_record record = record_of(found, command.entry, command.where);
     if (command.mode != record.mode) record.users_mode = command.mode;
     put(record);

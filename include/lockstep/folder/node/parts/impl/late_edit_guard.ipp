@@ -13,6 +13,9 @@ inline std::string late_edit_text(const folder::command& edit, const std::string
     const std::string author = "node " + std::to_string(edit.session.node.value);
     if (edit.what == folder::operation::move)
         return path + ": not moved, because " + author + " took this place for closed, and another node has opened it";
+    if (edit.type == folder::entry_type::directory)
+        return path + ": kept private, because it holds what " + author +
+               " has moved away in vain before it made a new directory here. To publish it, change its mode";
     return path + ": kept private, because " + author +
            " saved it in a closed place that another node has opened. To publish it, change its mode";
 }
