@@ -9,6 +9,7 @@
 #include <lockstep/storage/shared_log_format.hpp>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -37,17 +38,25 @@ struct stored_record {
 
 namespace detail {
 
-inline void add_records(std::vector<stored_record>& records, const kept_place& segment) {
+/// `followed` counts the records that a later batch with slots follows. A base has none.
+inline void add_records(std::vector<stored_record>& records, std::size_t& followed, const kept_place& segment) {
     namespace format = storage::wal_format;
     const byte_view bytes = segment.file->content;
     const auto header = format::decode_header(bytes);
     if (!header) return;
     const std::uint64_t seed = format::segment_seed(*header);
-    for (std::uint64_t at = format::header_size; at < segment.to;) {
+    for (std::uint64_t at = format::header_size; at < bytes.size();) {
         const auto batch = format::read_batch_header(bytes, at, seed);
         if (!batch) return;
+        const std::uint64_t body = at + format::batch_header_size;
+        const auto first = format::read_record(bytes.subspan(static_cast<std::size_t>(body)), body, seed);
+        if (first && !format::read_base(*first)) followed = records.size();
+        if (at >= segment.to) {
+            at = body + batch->body;
+            continue;
+        }
         records.push_back({segment.file, at, format::batch_header_size});
-        at += format::batch_header_size;
+        at = body;
         for (std::uint32_t i = 0; i < batch->count; ++i) {
             const auto inner = format::read_record(bytes.subspan(static_cast<std::size_t>(at)), at, seed);
             if (!inner) return;
@@ -74,12 +83,17 @@ inline bool has_unsynced_segment(const disk_inode& wal) {
 }  // namespace detail
 
 /// Leaves out the last write, where damage looks like a crash. Empty while a power failure could make another the last.
+/// Also leaves out summaries and headers that only bases follow: their loss is a lost end, which costs every group.
 inline std::vector<stored_record> stored_records(const sim_disk& disk) {
     const std::string log = lockstep::detail::host_log_path(host_path);
     if (const inode_ptr wal = disk.find(log + "/wal"); !wal || detail::has_unsynced_segment(*wal)) return {};
     std::vector<stored_record> records;
+    std::size_t followed = 0;
     for (const kept_place& place : kept_places(disk, log))
-        if (place.kind == kept_kind::log) detail::add_records(records, place);
+        if (place.kind == kept_kind::log) detail::add_records(records, followed, place);
+    const auto has_no_group = [](const stored_record& r) { return r.slot == log_index{}; };
+    const auto tail = records.begin() + static_cast<std::ptrdiff_t>(followed);
+    records.erase(std::remove_if(tail, records.end(), has_no_group), records.end());
     for (stored_record& old : records)
         old.is_needed =
             old.is_needed && std::ranges::none_of(records, [&](const stored_record& r) { return r.outdates(old); });
