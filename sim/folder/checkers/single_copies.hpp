@@ -27,14 +27,12 @@ public:
         const std::pair file(command.session.node, command.entry);
         if (command.what == folder::operation::write && after.find(fresh)) copy_of_[file] = fresh;
         if (command.what == folder::operation::remove && copy_of_.contains(file)) removed_.insert(copy_of_.at(file));
-        const folder::tree before = std::exchange(tree_, after);
-        diff(before, after, [&](entry_id id, const folder::entry*, const folder::entry* now) {
-            if (!now) return;
-            const std::string path = *after.path_of(id), original = folder::without_conflict_marks(path);
-            if (!folder::conflict_mark_of(now->where.name)) versions_.emplace(path, now->hash);
-            // A file that has had the name until this command pushed it aside is no old version.
-            else if (has(before, original, now->hash) && !has(after, original, now->hash))
-                versions_.erase({original, now->hash});
+        diff(std::exchange(tree_, after), after, [&](entry_id id, const folder::entry* old, const folder::entry* now) {
+            // A file that a merge of two directories pushes aside is no old version, since nobody has overwritten it.
+            const bool is_overwritten =
+                command.what == folder::operation::write && old && now && old->hash != now->hash;
+            if (is_overwritten && !folder::conflict_mark_of(now->where.name))
+                versions_.emplace(*after.path_of(id), old->hash);
         });
     }
 
@@ -55,11 +53,6 @@ public:
     }
 
 private:
-    static bool has(const folder::tree& in, const std::string& path, const content_hash& content) {
-        const auto id = in.resolve(path);
-        return id && in.find(*id) && in.find(*id)->hash == content;
-    }
-
     log_index judged_;
     folder::tree tree_;  ///< at `judged_`
     std::set<std::pair<std::string, content_hash>> versions_;
