@@ -60,12 +60,16 @@ inline bool is_more_open(const command& c, const entry& placed, const tree& afte
 }
 
 /// Narrows the mode of a new directory that would open the one whose name it was to take. Returns whether it has.
+/// The old directory keeps its whole mode, which a user gave it, unless that would open the new one.
 inline bool keep_predecessor_closed(command& c, const outcome& out, const tree& before, const tree& after) {
     const entry* const old = out.kind == outcome_kind::merged ? before.find(out.entry) : nullptr;
     if (!old || old->placement_version != c.placement_base) return false;
     const std::uint32_t gained_bits = wider_for_others(after.find(out.entry)->mode, old->mode);
-    c.mode ^= gained_bits;
-    return gained_bits != 0;
+    if (gained_bits == 0) return false;
+    const std::uint32_t effective_bits = (old->mode & 0022u) != 0 ? 01077u : 0077u;  // the sticky bit limits writers
+    const bool opens_new_one = (wider_for_others(old->mode, c.mode) & effective_bits) != 0;
+    c.mode = opens_new_one ? c.mode ^ gained_bits : old->mode;
+    return true;
 }
 
 /// If `c` is a late edit, changes it so that it publishes nothing, and returns true. A file gets a narrower mode,
