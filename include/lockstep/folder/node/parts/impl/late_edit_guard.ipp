@@ -14,8 +14,8 @@ inline std::string late_edit_text(const folder::command& edit, const std::string
     if (edit.what == folder::operation::move)
         return path + ": not moved, because " + author + " took this place for closed, and another node has opened it";
     if (edit.type == folder::entry_type::directory)
-        return path + ": kept private, because it holds what " + author +
-               " has moved away in vain before it made a new directory here. To publish it, change its mode";
+        return path + ": kept private, because the new directory of " + author +
+               " is merged with a more private one. To publish it, change its mode";
     return path + ": kept private, because " + author +
            " saved it in a closed place that another node has opened. To publish it, change its mode";
 }
