@@ -17,7 +17,8 @@ inline std::string words_of_folder_command(const shared_bytes& data) {
     if (!command) return "an internal record";
     std::string text(operations[static_cast<std::size_t>(command->what)]);
     if (!command->path.empty()) text += " " + command->path;
-    if (command->size != 0) text += ", " + std::to_string(command->size) + " bytes";
+    const bool has_size = command->size != 0 && command->what != folder::operation::set_attributes;
+    if (has_size) text += ", " + std::to_string(command->size) + " bytes";
     if (command->chunked) text += " in chunks";
     return text + ", by node " + std::to_string(command->session.node.value) + " (" +
            std::to_string(command->session.number) + "." + std::to_string(command->sequence) + ")";

@@ -54,6 +54,13 @@ void take_changed_rights(item& both, const item& old, const item& later) {
         if (!from.contains(name) || from.at(name) != value) both.metadata.xattrs[name] = value;
 }
 
+/// The mode bits of those whom the directories above the item keep out.
+std::uint32_t barred_from(const items_by_id& all, std::uint64_t id) {
+    std::uint32_t barred = 0;
+    while ((id = all.at(id).where.parent) != 0) barred |= (~all.at(id).what.mode & 0011u) * 7u;
+    return barred;
+}
+
 class merger {
 public:
     merger(const plain_tree& base, const plain_tree& first, const plain_tree& second, std::string copy_mark,
@@ -94,7 +101,13 @@ private:
             return;
         }
         if (later.what.bytes != old.what.bytes) both.what.bytes = later.what.bytes;
+        const std::uint32_t first_mode = both.what.mode, gained = later.what.mode & ~first_mode & 0077u;
         take_changed_rights(both.what, old.what, later.what);
+        // A chmod in a closed place lets in nobody who can reach the item only through the first edit.
+        const bool is_file = old.what.type == item_type::file;
+        const std::uint32_t reached = barred_from(second_, id) & barred_from(base_, id) & ~barred_from(first_, id);
+        if (later.what.mode != old.what.mode && (gained & reached & (is_file ? 0066u : 0077u)) != 0)
+            both.what.mode &= ~gained;
         const bool is_touched = later.what.mtime_ns != old.what.mtime_ns || later.what.bytes != old.what.bytes;
         if (is_touched) both.what.mtime_ns = later.what.mtime_ns;
     }

@@ -28,16 +28,32 @@ inline std::uint32_t mode_within(const parent_modes& way, const entry& file) {
     return mode;
 }
 
+/// The search bits of the group and of others that some directory of `way` lacks.
+inline std::uint32_t barred_by(const parent_modes& way) {
+    std::uint32_t barred = 0;
+    for (const parent_mode& step : way) barred |= ~std::uint32_t{step.mode} & 0011u;
+    return barred;
+}
+
+/// A set_attributes cannot have parent modes, so its unused size tells the leader whom they keep out.
+inline void mark_closed_way(command& chmod, const parent_modes& way) { chmod.size = barred_by(way); }
+
+/// The mode bits of the people who could not reach the entry of a chmod on its author's disk.
+inline std::uint32_t unreached_bits(const command& c) {
+    const bool is_chmod = c.what == operation::set_attributes && c.sets_mode;
+    return is_chmod ? static_cast<std::uint32_t>(c.size & 0011u) * 7u : 0u;
+}
+
 /// Whether the command makes a directory at a name from which its author has moved a closed one. If the cluster has
 /// refused that move, the two are merged.
 inline bool succeeds_closed_directory(const command& c) {
     return c.what == operation::create && c.type == entry_type::directory && c.placement_base != version{};
 }
 
-/// Whether the command puts a content, or moves an entry, where its author keeps somebody from reaching it, or may be
-/// merged with such a place.
+/// Whether the command puts a content, moves an entry or gives rights where its author keeps somebody from reaching it,
+/// or may be merged with such a place.
 inline bool is_in_closed_place(const command& c) {
-    if (succeeds_closed_directory(c)) return true;
+    if (succeeds_closed_directory(c) || (c.mode & unreached_bits(c)) != 0) return true;
     const bool has_content = has_place(c.what) && c.type == entry_type::file && c.size != 0;
     return (has_content || c.what == operation::move) && std::ranges::any_of(c.parent_modes, is_closed);
 }
@@ -59,27 +75,40 @@ inline bool is_more_open(const command& c, const entry& placed, const tree& afte
     });
 }
 
-/// Narrows the mode of a new directory that would open the one whose name it was to take. Returns whether it has.
-/// The old directory keeps its whole mode, which a user gave it, unless that would open the new one.
-inline bool keep_predecessor_closed(command& c, const outcome& out, const tree& before, const tree& after) {
-    const entry* const old = out.kind == outcome_kind::merged ? before.find(out.entry) : nullptr;
-    if (!old || old->placement_version != c.placement_base) return false;
-    const std::uint32_t gained_bits = wider_for_others(after.find(out.entry)->mode, old->mode);
+/// Narrows the command's mode so that it lets nobody into `old`. Returns whether it has. A directory keeps its whole
+/// mode, which a user gave it, unless that lets in somebody whom the command shuts out.
+inline bool keep_closed(command& c, const entry& old) {
+    const std::uint32_t gained_bits = wider_for_others(c.mode, old.mode);
     if (gained_bits == 0) return false;
-    const std::uint32_t effective_bits = (old->mode & 0022u) != 0 ? 01077u : 0077u;  // the sticky bit limits writers
-    const bool opens_new_one = (wider_for_others(old->mode, c.mode) & effective_bits) != 0;
-    c.mode = opens_new_one ? c.mode ^ gained_bits : old->mode;
+    const std::uint32_t effective_bits = (old.mode & 0022u) != 0 ? 01077u : 0077u;  // the sticky bit limits writers
+    const bool shuts_out = (wider_for_others(old.mode, c.mode) & effective_bits) != 0;
+    c.mode = shuts_out || old.type != entry_type::directory ? c.mode ^ gained_bits : old.mode;
     return true;
 }
 
-/// If `c` is a late edit, changes it so that it publishes nothing, and returns true. A file gets a narrower mode,
-/// and a move gets a base for which it is refused. `c` has turned `before` into `after`, with the outcome
+/// Narrows the mode of a new directory that would open the one whose name it was to take. Returns whether it has.
+inline bool keep_predecessor_closed(command& c, const outcome& out, const tree& before, const tree& after) {
+    const entry* const old = out.kind == outcome_kind::merged ? before.find(out.entry) : nullptr;
+    if (!old || old->placement_version != c.placement_base) return false;
+    return after.find(out.entry)->mode != old->mode && keep_closed(c, *old);
+}
+
+/// Whether the chmod lets in people who can reach `old` in the cluster, but could not on its author's disk.
+inline bool is_late_chmod(const command& c, const entry& old, const tree& before) {
+    const std::uint32_t still_barred = barred_by(modes_above(before, old.where.parent, *before.path_of(old.id))) * 7u;
+    const std::uint32_t telling_bits = old.type == entry_type::directory ? 0077u : 0066u;
+    return (c.mode & ~old.mode & telling_bits & unreached_bits(c) & ~still_barred) != 0;
+}
+
+/// If `c` is a late edit, changes it so that it publishes nothing, and returns true. A file or a chmod gets a
+/// narrower mode, and a move gets a base for which it is refused. `c` has turned `before` into `after`, with the outcome
 /// `out`. Precondition: is_in_closed_place(c).
 inline bool keep_private(command& c, const outcome& out, const tree& before, const tree& after) {
     if (succeeds_closed_directory(c)) return keep_predecessor_closed(c, out, before, after);
     if (out.kind != outcome_kind::applied && out.kind != outcome_kind::conflict_copy) return false;
-    const entry& placed = *after.find(out.entry);
     const entry* const old = before.find(out.entry);
+    if (c.what == operation::set_attributes) return old && is_late_chmod(c, *old, before) && keep_closed(c, *old);
+    const entry& placed = *after.find(out.entry);
     if (!is_more_open(c, placed, after)) return false;
     if (c.what == operation::move) {
         if (!access_by_move(before, old->where.parent, after, placed.where.parent).lets_in) return false;

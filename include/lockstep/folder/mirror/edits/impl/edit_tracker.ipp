@@ -6,6 +6,7 @@
 #include <lockstep/folder/mirror/edits/fitted_edits.hpp>
 #include <lockstep/folder/mirror/edits/kept_names.hpp>
 #include <lockstep/folder/mirror/edits/metadata_edits.hpp>
+#include <lockstep/folder/tree/late_edits.hpp>
 
 #include <algorithm>
 
@@ -536,6 +537,9 @@ LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t 
     const bool has_modes = !staged.empty() && !command.parent_modes.empty();
     if (!has_modes && folder::detail::has_place(command.what) && local_.find(command.where.parent))
         command.parent_modes = modes_above(command.where.parent, command.path);
+    // Until its move is proposed, the cluster has an entry at another place than this disk.
+    if (command.what == operation::set_attributes && is_in_local_tree && !is_in_delayed(command.entry))
+        folder::detail::mark_closed_way(command, modes_above(command.where.parent, command.path));
     // The record of a file whose version is gone cannot follow the cluster, so its placement may be outdated too.
     const folder::entry* const gone = gone_.find(command.entry);
     if (gone && gone->where == command.where && gone->content_version == command.content_base)

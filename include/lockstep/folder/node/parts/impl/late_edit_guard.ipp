@@ -13,6 +13,9 @@ inline std::string late_edit_text(const folder::command& edit, const std::string
     const std::string author = "node " + std::to_string(edit.session.node.value);
     if (edit.what == folder::operation::move)
         return path + ": not moved, because " + author + " took this place for closed, and another node has opened it";
+    if (folder::detail::unreached_bits(edit) != 0)
+        return path + ": kept private, because " + author +
+               " changed its mode in a closed place, and others can reach it now. To publish it, change its mode again";
     if (edit.type == folder::entry_type::directory)
         return path + ": kept private, because the new directory of " + author +
                " is merged with a more private one. To publish it, change its mode";
