@@ -39,7 +39,7 @@ inline bool has_place(operation what) noexcept {
 
 /// `where` is the parent and name that the proposing node saw on its disk. `path` is the same place as a full
 /// path ("a/b/c"); it is used if the parent directory no longer exists. Fields that the operation does not use
-/// keep their defaults.
+/// keep their defaults, apart from the marks for the leader in late_edits.hpp.
 struct command {
     session_id session;
     std::uint64_t sequence = 0;  ///< 1, 2, … within a session; 0 for open_session
@@ -49,7 +49,7 @@ struct command {
     std::string path;
     version content_base;    ///< the content version that the author saw; for write, remove and replace
     version placement_base;  ///< the placement version seen; for move, remove, replace and write (0: unknown)
-                             ///< For a new directory, that of a closed one which its author has moved from this name.
+                             ///< For a new directory, that of one which its author has taken from this name.
     entry_type type = entry_type::file;
     std::uint32_t mode = 0;
     std::int64_t mtime_ns = 0;

@@ -44,8 +44,25 @@ inline std::uint32_t unreached_bits(const command& c) {
     return is_chmod ? static_cast<std::uint32_t>(c.size & 0011u) * 7u : 0u;
 }
 
-/// Whether the command makes a directory at a name from which its author has moved a closed one. If the cluster has
-/// refused that move, the two are merged.
+/// Counts the files and links below a directory of a local or committed tree.
+template <class Tree>
+std::int64_t files_below(const Tree& known, entry_id directory) {
+    std::int64_t count = 0;
+    for (const entry_id id : known.children(directory))
+        count += known.find(id)->type == entry_type::directory ? files_below(known, id) : 1;
+    return count;
+}
+
+/// A node sends a quick `rm -r d; mkdir d` as a chmod of `d`, though its user has opened no other files than the
+/// `own_files` in the new directory. The unused mtime tells the leader their number, plus one.
+inline void mark_made_anew(command& chmod, std::int64_t own_files) { chmod.mtime_ns = own_files + 1; }
+
+inline bool is_made_anew(const command& c) {
+    return c.what == operation::set_attributes && c.type == entry_type::directory && c.sets_mode && c.mtime_ns > 0;
+}
+
+/// Whether the command makes a directory at a name from which its author has moved a closed one, or removed any. If the
+/// cluster has refused that, the two are merged.
 inline bool succeeds_closed_directory(const command& c) {
     return c.what == operation::create && c.type == entry_type::directory && c.placement_base != version{};
 }
@@ -53,7 +70,7 @@ inline bool succeeds_closed_directory(const command& c) {
 /// Whether the command puts a content, moves an entry or gives rights where its author keeps somebody from reaching it,
 /// or may be merged with such a place.
 inline bool is_in_closed_place(const command& c) {
-    if (succeeds_closed_directory(c) || (c.mode & unreached_bits(c)) != 0) return true;
+    if (succeeds_closed_directory(c) || is_made_anew(c) || (c.mode & unreached_bits(c)) != 0) return true;
     const bool has_content = has_place(c.what) && c.type == entry_type::file && c.size != 0;
     return (has_content || c.what == operation::move) && std::ranges::any_of(c.parent_modes, is_closed);
 }
@@ -93,16 +110,18 @@ inline bool keep_predecessor_closed(command& c, const outcome& out, const tree& 
     return after.find(out.entry)->mode != old->mode && keep_closed(c, *old);
 }
 
-/// Whether the chmod lets in people who can reach `old` in the cluster, but could not on its author's disk.
+/// Whether the chmod lets in people who can reach `old` in the cluster, but could not on its author's disk, or is meant
+/// for a new directory that lacks some files of `old`.
 inline bool is_late_chmod(const command& c, const entry& old, const tree& before) {
+    if (is_made_anew(c) && files_below(before, old.id) >= c.mtime_ns) return true;
     const std::uint32_t still_barred = barred_by(modes_above(before, old.where.parent, *before.path_of(old.id))) * 7u;
     const std::uint32_t telling_bits = old.type == entry_type::directory ? 0077u : 0066u;
     return (c.mode & ~old.mode & telling_bits & unreached_bits(c) & ~still_barred) != 0;
 }
 
 /// If `c` is a late edit, changes it so that it publishes nothing, and returns true. A file or a chmod gets a
-/// narrower mode, and a move gets a base for which it is refused. `c` has turned `before` into `after`, with the outcome
-/// `out`. Precondition: is_in_closed_place(c).
+/// narrower mode, and a move gets a base for which it is refused. `c` has turned `before` into `after`, with the
+/// outcome `out`. Precondition: is_in_closed_place(c).
 inline bool keep_private(command& c, const outcome& out, const tree& before, const tree& after) {
     if (succeeds_closed_directory(c)) return keep_predecessor_closed(c, out, before, after);
     if (out.kind != outcome_kind::applied && out.kind != outcome_kind::conflict_copy) return false;

@@ -25,6 +25,7 @@ struct opening {
     std::uint32_t mode = 0;     ///< as it was found
     folder::shared_metadata seen{};
     std::uint64_t generation = 0;
+    bool is_made_anew = false;  ///< the rights are those of a new directory, as after `rm -r d; mkdir d`
     /// The edit also takes rights away, as `chown` does. So it must still precede the contents that were written later.
     bool shuts_out = false;
     std::map<std::string, std::uint64_t> later_scans{};  ///< of those contents, with their barrier generations

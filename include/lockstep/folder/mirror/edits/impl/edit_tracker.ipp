@@ -237,11 +237,15 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
         command.path.clear();
         wait_for_directory(command.entry, found.path, generation);
     }
-    const folder::entry* const left = committed.find_at(command.where);
+    const folder::entry* left = committed.find_at(command.where);
+    // If the parent is new too, it may be merged with the directory that has its path.
+    const auto namesake = command.type == folder::entry_type::directory ? committed.resolve(found.path) : std::nullopt;
+    if (!left && !arrived && namesake) left = committed.find(*namesake);
     if (left && left->type == folder::entry_type::directory && command.type == left->type) {
-        // The move that frees this name may be refused. The leader then sees to it that the merge opens nothing.
+        // The move or removal that frees this name may be refused. The leader then keeps the merge from opening it.
         const known_record moved = local_.find(left->id);
-        if (moved && (command.mode & ~(left->mode & moved->mode) & 0055u) != 0)
+        const bool is_removed = !moved && removed_directories_.find(left->id, found.path);
+        if (is_removed || (moved && (command.mode & ~(left->mode & moved->mode) & 0055u) != 0))
             command.placement_base = left->placement_version;
     }
     local_record record = record_of(found, command.entry, command.where);
@@ -320,6 +324,8 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
         !folder::detail::changes_before_move(access_by_move(old.id, old.where), access_by_rights(found, old),
                                              found.content_changed))
         return scan_when_decided(old.id, found.path, generation);
+    const bool is_made_anew =
+        !same_inode(old.disk, found.disk) || (openings_.contains(old.id) && openings_.at(old.id).is_made_anew);
     if (old.type == folder::entry_type::directory && waits_to_open(found, old, generation)) return;
     const bool is_damaged = is_damage(found, old);
     // The repair would undo a user's chmod or chown, which the command for the conflict copy cannot carry.
@@ -355,6 +361,8 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     folder::take_users_mode(record, command.mode);
     record.local_bits = found.local_bits;
     record.mtime_ns = command.mtime_ns;
+    if (old.type == folder::entry_type::directory && is_made_anew)
+        folder::detail::mark_made_anew(command, folder::detail::files_below(local_, old.id));
     detail::add_metadata(command, record, old, found.metadata, detail::renamed_over(found, old, local_));
     if (found.content_changed) {
         record.hash = found.hash;
@@ -538,7 +546,8 @@ LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t 
     if (!has_modes && folder::detail::has_place(command.what) && local_.find(command.where.parent))
         command.parent_modes = modes_above(command.where.parent, command.path);
     // Until its move is proposed, the cluster has an entry at another place than this disk.
-    if (command.what == operation::set_attributes && is_in_local_tree && !is_in_delayed(command.entry))
+    const bool is_own_chmod = command.what == operation::set_attributes && is_in_local_tree;
+    if (is_own_chmod && local_.path_of(command.entry) && !is_in_delayed(command.entry))
         folder::detail::mark_closed_way(command, modes_above(command.where.parent, command.path));
     // The record of a file whose version is gone cannot follow the cluster, so its placement may be outdated too.
     const folder::entry* const gone = gone_.find(command.entry);

@@ -139,6 +139,7 @@ LOCKSTEP_DECL bool edit_tracker::waits_to_open(const finding& found, const local
         record.volume = 0;
         local_.put(record);
         drifted_.insert(old.id);
+        openings_.at(old.id).is_made_anew = true;
     }
     if (access.lets_in) narrow_first(found, generation);
     return access.lets_in;

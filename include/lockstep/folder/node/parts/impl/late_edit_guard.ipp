@@ -13,7 +13,7 @@ inline std::string late_edit_text(const folder::command& edit, const std::string
     const std::string author = "node " + std::to_string(edit.session.node.value);
     if (edit.what == folder::operation::move)
         return path + ": not moved, because " + author + " took this place for closed, and another node has opened it";
-    if (folder::detail::unreached_bits(edit) != 0)
+    if (edit.what == folder::operation::set_attributes && !folder::detail::is_made_anew(edit))
         return path + ": kept private, because " + author +
                " changed its mode in a closed place, and others can reach it now. To publish it, change its mode again";
     if (edit.type == folder::entry_type::directory)
