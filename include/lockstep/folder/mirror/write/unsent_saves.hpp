@@ -24,12 +24,15 @@ class unsent_saves {
 public:
     unsent_saves(Context& context, const large_file_reader<Context>& large) : context_(context), large_(large) {}
 
-    /// Saves that are found after the first call for the directory count only once they are proposed, or a file that is
-    /// saved all the time would keep it closed.
+    /// The directory waits in rounds, each for the saves that were found before it. Those that are found after the last
+    /// round has begun count only once they are proposed, or a file that is saved all the time would keep it closed.
     bool lie_below(entry_id directory) {
         const std::optional<std::uint64_t> oldest = oldest_generation(directory);
-        if (oldest && !last_generations_.contains(directory)) last_generations_[directory] = context_.generation++;
-        const bool waits = oldest && *oldest <= last_generations_.at(directory);
+        if (!oldest) return false;
+        waiting_round& present = rounds_[directory];
+        const bool is_over = present.number == 0 || *oldest > present.last_generation;
+        if (is_over && present.number < rounds_max) present = {present.number + 1, context_.generation++};
+        const bool waits = *oldest <= present.last_generation;
         if (waits) waiting_.insert(directory);
         return waits;
     }
@@ -37,9 +40,16 @@ public:
     /// The directories that have had to wait since the last call. Plan them again.
     std::set<entry_id> take_waiting() { return std::exchange(waiting_, {}); }
     /// Call when the entry needs no more steps.
-    void forget(entry_id id) { last_generations_.erase(id); }
+    void forget(entry_id id) { rounds_.erase(id); }
 
 private:
+    static constexpr unsigned rounds_max = 4;
+
+    struct waiting_round {
+        unsigned number = 0;                ///< from 1 on
+        std::uint64_t last_generation = 0;  ///< of the saves that count
+    };
+
     std::optional<std::uint64_t> oldest_generation(entry_id directory) const {
         const auto path = local_.path_of(directory);
         if (!path) return std::nullopt;
@@ -62,7 +72,7 @@ private:
     Context& context_;
     const sync::local_tree& local_ = context_.tracker.local();
     const large_file_reader<Context>& large_;
-    std::map<entry_id, std::uint64_t> last_generations_;  ///< of the saves that count for each directory
+    std::map<entry_id, waiting_round> rounds_;  ///< by directory
     std::set<entry_id> waiting_;
 };
 
