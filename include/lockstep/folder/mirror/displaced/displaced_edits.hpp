@@ -313,8 +313,9 @@ private:
         // After a power failure (`doubted`), the apparent edit may be corruption. Clear its base version, so that it
         // becomes a conflict copy instead of replacing the committed content.
         if (old.doubted) file.item.expected.content_version = {};
-        const folder::entry* const copy =
+        const folder::entry* copy =
             sync::detail::own_conflict_copy(committed_, tracker_.session().node, old, found.hash);
+        if (copy && sync::detail::lacks_accounts(*copy, old.mode, old.metadata)) copy = nullptr;
         if (copy) {
             if (tracker_.has_command(copy->id)) return false;
             follow(file.item, *copy);

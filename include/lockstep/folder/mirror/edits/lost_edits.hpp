@@ -49,6 +49,15 @@ inline void keep_both_closed(folder::command& save, const folder::entry& copy) {
     save.sets_mode = closed_bits != 0;
 }
 
+/// Whether `copy`, even with the `changes` of a save, would lack the owner or ACL of the saved file, which has `mode` and
+/// `metadata`. A chown or setfacl since the conflict has reached only the winner. Such a save needs a copy of its own.
+inline bool lacks_accounts(const folder::entry& copy, std::uint32_t mode, const folder::shared_metadata& metadata,
+                           const folder::metadata_changes& changes = {}) {
+    const std::uint32_t shared_bits = mode & copy.mode;  // so that masks do not differ by the mode alone
+    const folder::shared_metadata amended = folder::edited(copy.metadata, shared_bits, changes, *metadata);
+    return (amended->differences(*folder::edited(metadata, shared_bits)) & (owner_part | acls_part)) != 0;
+}
+
 /// `path` as users know it. While one directory takes the place of another, the old one has a temporary name.
 inline std::string without_temporary_names(std::string_view path) {
     std::string lasting;

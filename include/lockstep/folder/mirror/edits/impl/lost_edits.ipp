@@ -22,7 +22,10 @@ LOCKSTEP_DECL void edit_tracker::propose_save(folder::command save, const local_
     // The user may have moved the file into a closed directory since, where the copy is not.
     if (folder::detail::access_by_move(local_, old.where.parent, committed, copy->where.parent).lets_in)
         return propose(std::move(save), generation);
-    amend_copy(std::move(save), *copy, bases_.is_base(*local_.find(old.id)), committed, generation);
+    const bool is_undone = bases_.is_base(*local_.find(old.id));
+    if (!is_undone && detail::lacks_accounts(*copy, save.mode, save.metadata, save.changes))
+        return propose(std::move(save), generation);
+    amend_copy(std::move(save), *copy, is_undone, committed, generation);
 }
 
 /// Proposes a file's new mode, once the local tree has it. The user has chosen it for the bytes on this disk, and for their
