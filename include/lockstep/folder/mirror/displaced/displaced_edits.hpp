@@ -109,6 +109,9 @@ public:
         // there. The program's further writes then go to a visible file.
         if (now->type != known.type || tracker_.local().find(edit.entry) || files_.is_returning(edit.entry)) return;
         if (folder::detail::wider_for_others(known.mode, now->mode) != 0) return;  // the entry was kept private
+        const sync::displaced_item& item = file->item;
+        const auto way = folder::detail::modes_above(committed_, now->where.parent, item.path);
+        if (is_from_closed_place(item) && item.parent_modes != way) return;  // its further writes are late edits
         file->returning = known;
         file->returning->parked = true;
     }
@@ -200,6 +203,10 @@ private:
         return folder::join(located(item).volume, ".lockstep/staging/" + item.staged);
     }
 
+    static bool is_from_closed_place(const sync::displaced_item& item) {
+        return std::ranges::any_of(item.parent_modes, folder::detail::is_closed);
+    }
+
     bool is_parked(entry_id entry) const {
         const auto record = tracker_.local().find(entry);
         return record && record->parked;
@@ -282,6 +289,8 @@ private:
     /// it in a closed directory, they still come from one (late_edits.hpp).
     void follow(sync::displaced_item& item, const folder::entry& entry) const {
         item.expected.id = entry.id;
+        // A path in the root has no directory whose mode could say so. A write finds its entry from the old place too.
+        if (entry.where.parent == root_entry && is_from_closed_place(item)) return;
         item.expected.where = entry.where;
         item.expected.placement_version = entry.placement_version;
         item.path = committed_.path_of(entry.id).value_or(item.path);
@@ -292,8 +301,7 @@ private:
             return entering(step) > entering(*closed);
         };
         const std::size_t depth = folder::detail::parents_in(item.path);
-        if (closed != item.parent_modes.end() && folder::detail::is_closed(*closed) && depth != 0 &&
-            std::ranges::all_of(modes, is_wider)) {
+        if (is_from_closed_place(item) && depth != 0 && std::ranges::all_of(modes, is_wider)) {
             modes.resize(depth);
             modes[std::min(static_cast<std::size_t>(closed - item.parent_modes.begin()), depth - 1)] = *closed;
         }
