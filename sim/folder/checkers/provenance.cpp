@@ -27,8 +27,9 @@ public:
     struct subject {
         /// The command's node has made this conflict copy, so its user's file may have any other path.
         bool is_own_copy = false;
-        bool is_kept_private = false;  ///< by the command's node, until a save follows
-        bool has_stand_ins = false;    ///< its rights, or those above it, name an account that some machine lacks
+        bool is_kept_private = false;        ///< by the command's node, until a save follows
+        bool has_stand_ins = false;          ///< its rights, or those above it, name an account that some machine lacks
+        std::uint32_t former_mode_bits = 0;  ///< of all its committed modes
     };
 
     audit(edit_credits& credits, const folder::command& command, const folder::tree& before, const folder::tree& after,
@@ -218,8 +219,12 @@ private:
     /// directory gets only that part, if another node has shut people out meanwhile.
     // Excuse: "one that shuts people out before the later ones"
     bool narrows_first() const {
-        return std::ranges::any_of(std::views::iota(0u, 02000u), [this](std::uint32_t mode) {
-            return folder::detail::wider_for_others(command_.mode, mode) == 0 &&
+        // Only a part that lets nobody in keeps the owner's former rights. Otherwise the node has lent them to itself.
+        const bool lets_in =
+            is_directory() && before_.find(command_.entry) && (command_.mode & 0077u & ~subject_.former_mode_bits) != 0;
+        const std::uint32_t owners_bits = lets_in ? command_.mode & 0700u : 0u;
+        return std::ranges::any_of(std::views::iota(0u, 02000u), [&](std::uint32_t mode) {
+            return folder::detail::wider_for_others(command_.mode, mode) == 0 && (owners_bits & ~mode) == 0 &&
                    credits_.find(command_.path, aspect::mode, mode);
         });
     }
@@ -401,7 +406,8 @@ std::string provenance::unfounded_change(watched_node& author, const folder::com
     audit books(author.credits, command, before, tree_,
                 {.is_own_copy = is_own_copy,
                  .is_kept_private = pasts_[command.entry].closed_by == id,
-                 .has_stand_ins = has_stand_ins});
+                 .has_stand_ins = has_stand_ins,
+                 .former_mode_bits = pasts_[command.entry].mode_bits});
     std::string change = books.unfounded_change();
     if (change.empty()) change = books.unfounded_metadata();
     if (change.empty() && books.opens_directory(directories_)) change = "an opening of a new directory";
@@ -441,6 +447,7 @@ void provenance::remember(watched_node& author, const folder::command& command, 
         if (!now) return;
         if (now->type == folder::entry_type::directory) directories_[id] = *now;
         pasts_[id].contents.insert(edit_history::key(now->hash));
+        pasts_[id].mode_bits |= now->mode;
         if (old && old->mode != now->mode)
             pasts_[id].closed_by = is_nodes_chmod(command) ? command.session.node : no_node;
         if (tuned_.servers.has_stand_ins() && names_missing_account(*now->metadata))

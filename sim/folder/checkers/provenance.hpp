@@ -54,6 +54,7 @@ private:
     struct watched_node;
     struct entry_past {
         std::set<std::uint64_t> contents;  ///< all that it has had
+        std::uint32_t mode_bits = 0;       ///< likewise
         bool had_missing_account = false;
         node_id closed_by;  ///< the node, if not a user, has given it its mode
     };
