@@ -95,10 +95,12 @@ inline bool is_more_open(const command& c, const entry& placed, const tree& afte
 /// Narrows the command's mode so that it lets nobody into `old`. Returns whether it has. A directory keeps its whole
 /// mode, which a user gave it, unless that lets in somebody whom the command shuts out.
 inline bool keep_closed(command& c, const entry& old) {
+    const auto admits_more = [](std::uint32_t a, std::uint32_t b) {
+        return (wider_for_others(a, b) & ((a & 0022u) != 0 ? 01077u : 0077u)) != 0;  // the sticky bit limits writers
+    };
+    if (!admits_more(c.mode, old.mode)) return false;
     const std::uint32_t gained_bits = wider_for_others(c.mode, old.mode);
-    if (gained_bits == 0) return false;
-    const std::uint32_t effective_bits = (old.mode & 0022u) != 0 ? 01077u : 0077u;  // the sticky bit limits writers
-    const bool shuts_out = (wider_for_others(old.mode, c.mode) & effective_bits) != 0;
+    const bool shuts_out = admits_more(old.mode, c.mode);
     c.mode = shuts_out || old.type != entry_type::directory ? c.mode ^ gained_bits : old.mode;
     return true;
 }
