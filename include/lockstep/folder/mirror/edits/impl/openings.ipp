@@ -335,14 +335,19 @@ LOCKSTEP_DECL opening_progress edit_tracker::advance_openings(time_point now, co
 }
 
 /// Whether the entry's edits cannot be read until a person acts, and an opening passes it all the same. Its scans are
-/// repeated without end. A file is awaited instead, unless nobody may read its old version.
+/// repeated without end. A file is awaited instead, unless nobody may read its old version. So is a directory with files
+/// that others can enter, unless its own mode keeps this node out: a user means that to last.
 LOCKSTEP_DECL bool edit_tracker::is_out_of_reach(entry_id entry, const std::string& path) const {
     if (held_.contains(entry)) return true;
     const auto skipped = skipped_.find(path);
     if (!blocked_.contains(entry) && (skipped == skipped_.end() || skipped->second != skip_reason::unreadable))
         return false;
     const known_record record = local_.find(entry);
-    return !record || record->type != folder::entry_type::file || (record->mode & 0444) == 0;
+    if (!record || record->type == folder::entry_type::symlink) return true;
+    if (record->type == folder::entry_type::file) return (record->mode & 0444) == 0;
+    const std::uint32_t mode = openings_.contains(entry) ? openings_.at(entry).mode : record->mode;
+    const bool is_unreadable = skipped != skipped_.end() && skipped->second == skip_reason::unreadable;
+    return !is_unreadable || !local_.has_children(entry) || (mode & 0011) == 0 || (mode & 0500) != 0500;
 }
 
 /// Whether an edit of the file may stay unsent for long, perhaps until a person acts.
@@ -350,8 +355,9 @@ LOCKSTEP_DECL bool edit_tracker::hides_edit(entry_id file, const std::string& pa
     const auto skipped = skipped_.find(path);
     if (skipped == skipped_.end()) return false;
     if (skipped->second == skip_reason::awaits_account || skipped->second == skip_reason::rules_unknown) return true;
-    if (!blocked_.contains(file) || is_out_of_reach(file, path)) return false;
-    return skipped->second == skip_reason::unreadable || skipped->second == skip_reason::too_large;
+    if (is_out_of_reach(file, path)) return false;
+    return skipped->second == skip_reason::unreadable ||
+           (skipped->second == skip_reason::too_large && blocked_.contains(file));
 }
 
 LOCKSTEP_DECL std::optional<held_opening> edit_tracker::held_opening_of(entry_id entry) const {
