@@ -68,7 +68,19 @@ private:
                 state_.read.try_emplace(edit.entry, whole_record{edit.entry, edit.record->disk.inode, edit.record->hash,
                                                                  edit.record->disk.mtime_ns});
             }
+            if (!is_decided(edit)) follow_parent(edit);
         }
+    }
+    /// If a directory gets another id while an entry in it has an undecided edit, only the note of that edit has the new
+    /// id. It holds although the edit is lost. With the old id the record would be dropped, and the file count as new.
+    void follow_parent(const proposed_edit& edit) {
+        if (!edit.record || (edit.what != operation::write && edit.what != operation::set_attributes)) return;
+        known_record known = state_.synced.find(edit.entry);
+        if (const auto states = states_.find(edit.entry); states != states_.end()) known = states->second.back();
+        if (!known || known->where == edit.record->where || known->where.name != edit.record->where.name) return;
+        if (known->where.parent == root_entry || committed_.find(known->where.parent)) return;
+        known->where.parent = edit.record->where.parent;
+        add_state(edit.entry, std::move(known));
     }
     /// After `rm -r a; mv b a`, the old entry gets a temporary name until its removal is proposed. Meanwhile the record
     /// of `b` may void the old entry's. Without one, the entry would count as new, and as lost by a power failure.
