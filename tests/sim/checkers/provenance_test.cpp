@@ -247,11 +247,11 @@ TEST_CASE("overlapping faults excuse what is extra, but no harm", "[provenance]"
     CHECK(n.failed_checker() == (is_extra && n.tuned.overlapping_faults ? "" : "provenance"));
 }
 
-TEST_CASE("a command without effect needs no call", "[provenance]") {
+TEST_CASE("a command without effect needs no call, unless it is a move", "[provenance]") {
     audited_node n;
     n.commit(n.mode("a", 0644));
-    n.commit(n.move("a", "a"));
     CHECK(n.accepts(n.file(operation::write, "a", "old")));
+    CHECK_FALSE(n.accepts(n.move("a", "a")));
 }
 
 TEST_CASE("a node may amend and withdraw its own conflict copy", "[provenance]") {
