@@ -71,6 +71,10 @@ public:
     /// Completes a finding for the edit tracker. Returns false if the tracker must not get it.
     bool admits(sync::finding& found, std::uint64_t generation) {
         context_.unjudged.erase(found.entry);
+        if (found.what == sync::finding::kind::vanished && holds_awaited_origin(found.path)) {
+            scan_later(found, generation);
+            return false;
+        }
         if (found.disk.type != file_type::regular) return true;
         const sync::known_record known = local_.find(found.entry);
         if (known && sync::same_inode(known->disk, found.disk)) return admits_known(found, *known, generation);
@@ -91,6 +95,7 @@ public:
 private:
     static constexpr std::size_t remembered_max = 4096;  ///< of former records, and of findings that wait
     static constexpr unsigned content_reads_max = 5;
+    static constexpr duration origin_kept_for = std::chrono::seconds(1);  ///< after the last scan of the new name
 
     /// What a finding that looks like damage waits for.
     struct wait {
@@ -100,6 +105,8 @@ private:
         bool has_all_events = false;
         unsigned content_reads = 0;
         std::optional<shared_bytes> content{};  ///< the committed bytes, or their manifest
+        std::string origin{};                   ///< the former path of a new name
+        time_point origin_kept_until{};
     };
     struct former_record {
         sync::local_record good;
@@ -144,6 +151,7 @@ private:
     bool admits_new_name(sync::finding& found, std::uint64_t generation) {
         const sync::known_record origin = origin_of(found);
         if (!origin || shows_write(found, *origin)) return true;
+        keep_origin(found, *origin);
         if (awaits_events(found, generation)) return false;
         const folder::entry* const good = context_.committed.find(origin->id);
         const wait& state = wait_of(found);
@@ -161,6 +169,21 @@ private:
         found.chunked = !good->manifest.empty();
         found.has_committed_content = true;
         return true;
+    }
+
+    /// After `mv a b`, only the record of `a` tells that `b` is damaged, and only its entry has the good bytes. So the
+    /// removal of `a` waits until `b` is judged.
+    void keep_origin(const sync::finding& found, const sync::local_record& origin) {
+        remember({origin, found.hash});
+        wait& state = wait_of(found);
+        state.origin = local_.path_of(origin.id).value_or("");
+        state.origin_kept_until = context_.now() + context_.options.settle + origin_kept_for;
+    }
+    bool holds_awaited_origin(const std::string& path) const {
+        return std::ranges::any_of(waits_, [&](const auto& one) {
+            const wait& state = one.second;
+            return context_.now() < state.origin_kept_until && sync::lies_in(state.origin, path);
+        });
     }
 
     /// The record of another name of the file, if its bytes are damaged by that record.
